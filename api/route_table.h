@@ -7,7 +7,7 @@
 extern const struct route route_table[];
 extern const size_t route_count;
 
-/* Looks up a route in route_table; see route_search. */
+/* Returns the row of route_table for a request; see route_search. */
 const struct route *route_find(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
 
 /* The row that replaces all those for ROUTE_KEY if the node runs a service. */

@@ -17,14 +17,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of other origins: what they may read and send. `*` would not cover Authorization. */
+/* The header fields that pages of other origins may read and send. `*` would not cover Authorization. */
 #define EXPOSED                                                                                                            \
     "Raft-Cluster, Raft-Node, Raft-Leader, Raft-Term, Raft-Index, Raft-Consistency, Retry-After, Location, Allow, ETag, "  \
     "Content-Disposition, WWW-Authenticate, Raft-Ignored"
 #define SENT_BY_PAGES                                                                                                      \
     "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, Raft-Cluster, Raft-Token"
 
-enum { SOURCE_BLOCK_BYTES = 256 * 1024 }; /* Read at once: other connections wait for it. */
+enum { SOURCE_BLOCK_BYTES = 256 * 1024 }; /* Size of one read. Other connections wait while it runs. */
 enum { KEPT_BYTES_MAX = 8 * 1024 };       /* A larger response is freed as soon as it is sent. */
 enum { CERTIFICATE_MARGIN_MS = 60000 };   /* The default idle timeout, so that no connection outlives its certificate. */
 
@@ -109,7 +109,7 @@ static void collect(struct fields *fields, const struct request *request, const 
     add(fields, "Accept-Encoding", answer->status == 415 && request->head.content_encoding.count > 0 ? "identity" : NULL);
     fields->varying[VARYING_ETAG] = answer->etag != NULL ? fields->count : FIELDS_MAX;
     add(fields, "ETag", answer->etag);
-    /* Without a word caches keep what they like: old values of queries, and a 410 for ever. */
+    /* Without this field, caches may keep anything: old results of queries, or a 410 for ever. */
     add(fields, "Cache-Control", answer->policy != NULL ? "no-cache" : "no-store");
     add(fields, "Retry-After", answer->retry ? "1" : NULL);
     add(fields, "WWW-Authenticate", answer->status == 401 ? "Bearer realm=\"raftd\"" : NULL);
@@ -179,7 +179,7 @@ static struct MHD_Response *respond(struct request *request, const struct answer
     } else if (answer->body != NULL) {
         response = MHD_create_response_from_buffer(answer->size, answer->body, MHD_RESPMEM_MUST_FREE);
     } else {
-        /* The library does not write to it: its type only lacks the word. */
+        /* The library does not write to the body, although its parameter is not const. */
         void *fixed = (void *)(uintptr_t)(answer->fixed_body != NULL ? answer->fixed_body : "");
         response = MHD_create_response_from_buffer(answer->size, fixed, MHD_RESPMEM_PERSISTENT);
     }
@@ -188,7 +188,7 @@ static struct MHD_Response *respond(struct request *request, const struct answer
     }
     for (size_t i = 0; i < fields->count; i++) {
         if (MHD_add_response_header(response, fields->names[i], fields->values[i]) != MHD_YES) {
-            /* A value that cannot stand in a field has been kept out before; what is left is memory. */
+            /* Invalid field values were rejected earlier, so only an allocation can have failed. */
             out_of_memory();
         }
     }
@@ -231,7 +231,7 @@ static struct MHD_Response *respond_cached(struct request *request, const struct
     return response;
 }
 
-/* Whether it was meant to change something: where nothing takes it, its method tells. */
+/* Returns true if the request was meant to change something. If it has no route, its method decides. */
 static bool is_changing(const struct request *request) {
     if (request->route != NULL) {
         return request->route->changing;

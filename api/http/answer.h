@@ -1,4 +1,4 @@
-/* Answers: status, header fields, body. Every field that an answer carries is put in here. */
+/* Builds and sends HTTP responses. All header fields of a response are added here. */
 #ifndef RAFTD_API_ANSWER_H
 #define RAFTD_API_ANSWER_H
 
@@ -19,36 +19,36 @@
 enum { ANSWER_SOURCE_FAILED = -1 };
 enum { ANSWER_ENVELOPE_BYTES = 96 }; /* Space for the JSON around a result. */
 
-/* A body that is read piece by piece while it is sent. */
+/* A body that is read in chunks while it is sent. */
 struct answer_source {
     void *context;
-    /* Up to `capacity` bytes from `offset` on. 0: they are not here yet, and it is called again after http_resume;
-     * ANSWER_SOURCE_FAILED: they cannot be had, and the connection is cut. */
+    /* Reads up to `capacity` bytes at `offset`, and returns their number. Returns 0 if none are available yet; it is then
+     * called again after http_resume. Returns ANSWER_SOURCE_FAILED on an error, which closes the connection. */
     ssize_t (*read)(void *context, uint64_t offset, char *bytes, size_t capacity);
-    void (*close)(void *context); /* Once, when the answer is sent or its client gone. */
+    void (*close)(void *context); /* Called once, when the response is sent or the client has disconnected. */
 };
 
-/* All but status may be left out. */
+/* A response. Only `status` is required. */
 struct answer {
     unsigned status;
     const char *content_type;
-    char *body; /* From malloc; taken over by answer_send. */
+    char *body; /* From malloc; answer_send takes ownership. */
     size_t size;
-    const struct answer_source *source; /* Instead of `body`: `size` bytes from here. Copied. */
+    const struct answer_source *source; /* Replaces `body`, and supplies `size` bytes. The struct is copied. */
     const char *disposition;            /* Content-Disposition. */
-    const char *fixed_body;             /* Instead of `body`: bytes that outlive the process's answers. */
+    const char *fixed_body;             /* Replaces `body` with bytes that outlive all responses. */
     const char *code;                   /* The name of a problem, to audit and to count; NULL: none. */
     const char *denial;                 /* For the audit log: see access_find_denial. */
-    raft_index index;                   /* Raft-Index; 0: what this node has applied. */
+    raft_index index;                   /* Raft-Index; 0: this node's applied index. */
     const char *consistency;            /* Raft-Consistency. */
     const char *grpc_message;           /* The error for a gRPC client, in the fields of a response without a body. */
     const char *location;
     const char *allow;
     const char *etag;
-    const char *policy; /* Of a file, its Content-Security-Policy: caches may keep it, and ask whether it has changed. */
+    const char *policy; /* A file's Content-Security-Policy. Caches may keep such a file, and revalidate it. */
     bool retry;         /* Retry-After: 1. */
     bool is_refusal;    /* A service has refused deliberately, so the client counts as served. */
-    bool preflight;     /* What a page of a listed origin may do at this path. */
+    bool preflight;     /* Adds the CORS fields that list what a page of a listed origin may do at this path. */
 };
 
 /* Returns the decimal digits of a number for a header field. They lie at the end of `buffer`. */
@@ -58,7 +58,7 @@ const char *answer_format_number(uint64_t number, char buffer[FIELD_NUMBER_SIZE]
  * 429; a caller that has changed the state must shorten its response. */
 bool answer_has_room(struct request *request, size_t size);
 
-/* Answers a request, whether it waits or not. */
+/* Sends the response to a request, whether or not the request is waiting. */
 void answer_send(struct request *request, const struct answer *answer);
 
 /* Returns the Content-Type for Server-Sent Events. Python's requests takes text without a charset for Latin-1. But other
@@ -68,11 +68,11 @@ const char *answer_choose_stream_type(const struct request *request);
 /* Responds with the writer's contents as the body, and empties the writer. Below /v1, adds a newline to JSON. */
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer);
 
-/* Whether an error says when to try again. */
+/* Returns true if the response for this error has a Retry-After field. */
 bool answer_retry(enum problem_code code);
 
-/* An error: problem+json, with outcome where the route changes something (no route: where the method is not GET, HEAD,
- * OPTIONS or TRACE), and the fields that belong to its code. */
+/* Responds with an error as problem+json, with the header fields that belong to its code. The body has an outcome if the
+ * route changes something or, without a route, if the method is not GET, HEAD, OPTIONS or TRACE. */
 void answer_problem(struct request *request, const struct problem *problem);
 
 /* Like answer_problem, for a request that has had no effect. `format` is that of the detail, as in printf. */
@@ -82,7 +82,7 @@ void answer_reject(struct request *request, enum problem_code code, const char *
 /* Counts a response as it leaves. */
 void answer_count(const struct request *request, const struct answer *answer);
 
-/* The same with one more member, a number. */
+/* Like answer_problem, with one more member, which is a number. */
 void answer_problem_with(struct request *request, const struct problem *problem, const char *member, uint64_t number);
 
 /* Like answer_problem, for an error that the state at `index` has caused. `consistency` is NULL except after a query. */
@@ -93,7 +93,7 @@ void answer_refusal(struct request *request, const struct message_outcome *outco
 /* Writes the body of that response. Omits the object "refusal" if the account has no space for it. */
 void answer_refusal_body(struct request *request, struct message_outcome outcome, struct json_writer *writer);
 
-/* The error of a body, these bytes, that stops being JSON there. */
+/* Responds with the error for a body that stops being JSON at `offset`. */
 void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset);
 /* Sets the problem of a text on which json_scan has failed at `offset`. `subject` names the text, and `hint` ends the
  * detail. */
@@ -102,8 +102,8 @@ void answer_explain_bad_json(const char *subject, struct json_span text, size_t 
 /* Sets the problem that answer_bad_json responds with. */
 void answer_describe_bad_json(const char *body, size_t size, size_t offset, struct problem *out_problem);
 
-/* The body of a problem, with one more member unless `member` is NULL. `status` is the answer's: most often problem_status
- * of its code. */
+/* Writes the body of a problem, with one more member unless `member` is NULL. `status` is that of the response, which is
+ * usually problem_status of the problem's code. */
 void answer_problem_body(const struct request *request, const struct problem *problem, unsigned status, const char *member,
                          uint64_t number, struct json_writer *writer);
 

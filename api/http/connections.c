@@ -18,7 +18,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Sweeps are no closer together than this: deadlines are seconds. */
+/* SWEEP_MS is the shortest time between two sweeps. It is precise enough for deadlines of seconds. */
 enum { SWEEP_MS = 100, EVENTS_AT_ONCE = 64 };
 /* Most evictions that wait for requests to be read and served. It exceeds what the acceptor adds in one run, and keeps a
  * client that never stops sending from suspending the limit. */
@@ -96,7 +96,7 @@ void connections_begin(struct connection *connection) {
     }
 }
 
-/* For one on which the library waits for nothing: it may not look at its descriptor at all. */
+/* Makes the library time the connection out. If it expects no event there, it may never poll the descriptor. */
 static void end_by_library(struct connection *connection) {
     MHD_set_connection_option(connection->mhd, MHD_CONNECTION_OPTION_TIMEOUT, 1U);
 }
@@ -117,12 +117,13 @@ void connections_shut(struct connection *connection) {
     }
 }
 
-/* Is it worth more than an idle one? Not before its head is there, nor while a body comes that nobody will read: whoever
- * shows no token could keep all others out with those, first of all who is still shaking hands for TLS. */
+/* Returns true if the connection should be evicted later than an idle one. That excludes one whose header is incomplete, or
+ * whose body will be dropped. Otherwise a client without a token could use such connections to displace all others, above
+ * all those in their TLS handshake. */
 static bool is_served(const struct connection *connection) {
     const struct request *request = &connection->request;
     bool vain = request->stage == REQUEST_BODY && request->body.drop;
-    /* Nor while a client that needs no token is slow to send its body, or to read the response. */
+    /* It also excludes a client that needs no token, and is slow to send its body or to read the response. */
     bool anonymous = (request->stage == REQUEST_BODY || request->stage == REQUEST_ANSWERED) &&
                      (request->refused || request->route == NULL || request->route->role == TOKENS_NO_ROLE);
     return connection->busy && request->stage != REQUEST_TARGET && !vain && !anonymous;
@@ -363,8 +364,8 @@ struct connection *connections_add(struct connections *connections, struct MHD_C
         !tls_policy_prepare_session(api_tls(connections->api, connection->listener), session, &connection->handshake)) {
         connections_shut(connection);
     }
-    /* Edge-triggered and for hang-ups alone: a busy connection costs this set nothing. Without a place in it a hang-up goes
-     * unnoticed until the answer is written, which is no reason to refuse the connection. */
+    /* Edge-triggered and only for hang-ups, so a busy connection costs this set nothing. If the call fails, a hang-up goes
+     * unnoticed until the response is written, which is no reason to reject the connection. */
     struct epoll_event event = {.events = EPOLLRDHUP | EPOLLET, .data.ptr = connection};
     (void)epoll_ctl(connections->hang_ups, EPOLL_CTL_ADD, descriptor, &event);
     return connection;
@@ -439,15 +440,15 @@ void connections_set_no_deadline(struct connection *connection) {
     connection->deadline_ms = UINT64_MAX;
 }
 
-/* The library has read nothing since this was last asked, though there is something. */
+/* Returns true if the socket has unread bytes, and the library has read none since the last call. */
 static bool is_stuck(struct connection *connection) {
     size_t before = connection->unread_bytes;
     connection->unread_bytes = count_bytes(connection);
     return before > 0 && connection->unread_bytes >= before;
 }
 
-/* The library takes a short read for all there is, and misses an end that came together with the last bytes: whoever has
- * closed its side sends nothing more, and there is nothing to wait for. */
+/* The library assumes that a short read has emptied the socket, and so misses an end of file that arrives with the last
+ * bytes. A client that has closed its side sends nothing more, so its deadline is short. */
 void connections_await(struct connection *connection, uint64_t milliseconds) {
     connections_set_deadline(connection, connection->hung_up ? MIN(milliseconds, CONNECTIONS_FAREWELL_MS) : milliseconds);
 }
@@ -457,8 +458,9 @@ static bool is_awaited(const struct connection *connection) {
     return stage == REQUEST_NONE || stage == REQUEST_TARGET || stage == REQUEST_BODY;
 }
 
-/* Scripts close their side behind a request and read on; most answers are there within a moment. Peers and clients of some
- * routes do not, and a watch has no end to wait for. */
+/* Returns true if the request should continue after a hang-up. Scripts close their side after a request and keep reading,
+ * and most responses are ready within a moment. Peers and the clients of some routes do not do that, and a watch never
+ * ends. */
 static bool is_worth_waiting(const struct connection *connection) {
     const struct request *request = &connection->request;
     return request->stage == REQUEST_WAITING && !request->gone && request->route != NULL &&
@@ -519,7 +521,8 @@ void connections_sweep(struct connections *connections) {
     connections->next_sweep_ms = MAX(next, now_ms + SWEEP_MS);
 }
 
-/* The library asks for more of a handshake again and again, since it does not notice that there is nothing yet. */
+/* Returns true during the TLS handshake. The library then polls constantly, because it does not notice that no data has
+ * arrived. */
 static bool is_shaking_hands(const struct connection *connection) {
     gnutls_session_t session = connection->used ? NULL : connections_session(connection);
     if (session == NULL) {
@@ -527,7 +530,7 @@ static bool is_shaking_hands(const struct connection *connection) {
     }
     char *description = gnutls_session_get_desc(session);
     gnutls_free(description);
-    return description == NULL; /* There is one as soon as they have shaken hands. */
+    return description == NULL; /* A session has a description once its handshake is complete. */
 }
 
 void connections_end_stuck(struct connections *connections) {

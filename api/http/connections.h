@@ -1,9 +1,10 @@
-/* The connections there are, by slot: their deadlines, who has hung up, and which one goes when there are too many.
+/* The table of open connections, by slot. It enforces deadlines, detects hang-ups, and evicts a connection if there are too
+ * many.
  *
- * The library's own time-out counts activity, so that a client who sends a byte now and then lives for ever, and it does
- * not watch suspended connections at all. Here every step has an absolute deadline, and every descriptor is in an epoll set
- * of ours that only tells of hang-ups. A connection is ended by shutdown(2): the library sees the end of it and cleans up.
- */
+ * The library's own timeout restarts with any activity, so a client that sends a byte now and then could stay for ever. The
+ * library does not watch suspended connections at all. So every step has an absolute deadline here, and every descriptor is
+ * in a separate epoll set that reports only hang-ups. A connection is ended with shutdown(2): the library then reads the
+ * end of file, and cleans up. */
 #ifndef RAFTD_API_CONNECTIONS_H
 #define RAFTD_API_CONNECTIONS_H
 
@@ -17,13 +18,13 @@
 #include <sys/types.h>
 
 enum {
-    CONNECTIONS_HEAD_MS = 10000, /* From being accepted, or the first line of a request, to a complete head. */
-    CONNECTIONS_PEER_IDLE_MS =
-        180000, /* Between requests of peers, at least: longer than libcurl keeps a connection for reuse. */
-    CONNECTIONS_BYTES_MS = 30000,    /* For a body to come in or an answer to go out, and */
-    CONNECTIONS_BYTES_PER_S = 65536, /* a second more for each so many bytes. */
-    CONNECTIONS_FAREWELL_MS = 1000,  /* For the answer to a client that has closed its side. */
-    CONNECTIONS_DRAIN_MS = 250,      /* When no more are taken: for a request that is on its way. */
+    CONNECTIONS_HEAD_MS = 10000, /* Time for a complete header, from the accept or from the request line. */
+    /* Minimum idle timeout for peers. It is longer than libcurl keeps a connection for reuse. */
+    CONNECTIONS_PEER_IDLE_MS = 180000,
+    CONNECTIONS_BYTES_MS = 30000,    /* Base time to receive a body or to send a response. */
+    CONNECTIONS_BYTES_PER_S = 65536, /* Each so many bytes add a second to CONNECTIONS_BYTES_MS. */
+    CONNECTIONS_FAREWELL_MS = 1000,  /* Time to respond to a client that has closed its side. */
+    CONNECTIONS_DRAIN_MS = 250,      /* Time for a request in transit to arrive, once the server stops accepting. */
     CONNECTIONS_WRITER_MS = 100,     /* A client that pauses for this long no longer counts as writing. */
     CONNECTIONS_FRESH_MS = 1000,     /* A connection or request that is younger may be a probe. */
     CONNECTIONS_SLOT_BITS = 20
@@ -65,33 +66,33 @@ struct connection {
     enum listener_kind listener;
     size_t slot;
     uint64_t deadline_ms;
-    uint64_t quiet_since_ms; /* Since its last answer, or since it was accepted. */
+    uint64_t quiet_since_ms; /* The time of its last response, or else of its accept. */
     uint64_t write_ms;       /* When a client's last changing request by HTTP/1 began; 0: there was none. */
-    bool busy;               /* A request has begun and is not yet answered to the last byte. */
+    bool busy;               /* A request has begun, and its response is not completely sent. */
     bool used;               /* It has had a request. */
-    bool draining;           /* No more are taken, and on this one a request may be on its way. */
+    bool draining;           /* The server has stopped accepting, but a request may be in transit on this connection. */
     bool may_be_rejected;    /* A policy may end its TLS handshake with an alert. */
     bool suspended;
-    unsigned asked;                /* While it is held: so many times the library has asked for its answer; 0: it is not. */
-    unsigned status;               /* Of the answer that a held one gets when the library asks again, */
-    struct MHD_Response *response; /* and that answer, owned; NULL: none yet. */
+    unsigned asked;  /* How often the library has polled for the response of a held request; 0: it is not held. */
+    unsigned status; /* The status of `response`. */
+    struct MHD_Response *response; /* Owned; the library gets it when it next polls a held request. NULL: not ready. */
     bool hung_up;                  /* Its client has closed its side. */
-    bool closing;                  /* Shut down by us; the library has still to notice. */
-    size_t unread_bytes;           /* With the system at the last look; 0: the library has read on since. */
-    bool unread;                   /* Its last request was answered before all of it was read: it may still be sending. */
-    bool peer;                     /* Has spoken as one, */
-    uint64_t peer_id;              /* last as this one, if it said so, */
-    bool kept;                     /* and before that, too. */
+    bool closing;                  /* The server has shut it down, and the library has not noticed yet. */
+    size_t unread_bytes;           /* Bytes in the socket at the last check; 0: the library has read since. */
+    bool unread; /* The last response was sent before its request was fully read, so the client may still be sending. */
+    bool peer;   /* Another node has sent a request on it. */
+    uint64_t peer_id; /* The ID in the peer's last request, if that had one. */
+    bool kept;        /* The peer's request before the last had the same ID. */
     struct tls_handshake handshake;
     struct certificate_identity certified;
-    ssize_t (*stream)(struct request *request, char *buffer, size_t capacity); /* NULL: the answer has an end. */
+    ssize_t (*stream)(struct request *request, char *buffer, size_t capacity); /* NULL: the response is not a stream. */
     struct response_cache kept_answer;
     struct MHD_Response *last_response; /* One reference is owned; NULL: none. Never sent again: see replace_response. */
     struct request request;
 };
 
-/* What requests have to be told: that their client has hung up, that the time given to them is over (false: the connection
- * must be closed), that the framing of their body cannot be read. */
+/* The callbacks that notify a request. `hung_up`: its client has hung up. `due`: its deadline has passed; returns false if
+ * the connection must be closed. `refuse_framing`: the framing of its body cannot be read. */
 struct connections_events {
     void (*hung_up)(struct request *request);
     bool (*due)(struct request *request);
@@ -121,30 +122,30 @@ struct connections {
     size_t suspended;
     size_t held;
     size_t postponed;           /* Evictions that wait until the library has read a request. */
-    struct lingering lingering; /* Those that are none any more, but for their clients. */
-    bool woken;                 /* Some have more to do since the library ran last: it must run again at once. */
+    struct lingering lingering; /* Sockets of ended connections, kept open so that their clients can read. */
+    bool woken;                 /* A connection has work since the library last ran, so it must run again at once. */
     bool ending;                /* The server accepts no more requests, not even those that have arrived. */
     uint64_t next_sweep_ms;
     uint64_t next_allowance_ms;
-    uint64_t next_look_ms; /* For those that are stuck: */
-    size_t suspects;       /* at the last look so many may have been, */
-    size_t answered;       /* and so many answers were being written, or have begun since. */
+    uint64_t next_look_ms; /* The time of the next check for stuck connections. */
+    size_t suspects;       /* Connections that may have been stuck at the last check. */
+    size_t answered;       /* Responses that were being written at the last check, or have begun since. */
     uint64_t next_ticket;
-    unsigned vain; /* The library's last so many rounds called nobody. */
+    unsigned vain; /* The number of consecutive runs of the library without a callback. */
 };
 
-/* NULL: its client speaks without TLS. */
+/* Returns the TLS session, or NULL if the connection has no TLS. */
 gnutls_session_t connections_session(const struct connection *connection);
 
-/* False: no epoll descriptor is to be had. */
+/* Returns false if an epoll descriptor cannot be created. */
 bool connections_open(struct connections *connections, struct api *api, const struct connections_events *events);
 void connections_close(struct connections *connections);
 
 /* Records the kind of listener for connections_add, which libmicrohttpd calls later and with only the descriptor. */
 void connections_expect(struct connections *connections, int descriptor, enum listener_kind listener);
-/* Makes room for a new connection, whose socket is `descriptor`. Beyond capacity_limit, closes the connection that has been
- * idle longest, or the one with the oldest request if far too many are busy. Never closes a peer's, or a stream. If the
- * idle one has an unread request or is in its TLS handshake, postpones the choice while memory allows. */
+/* Frees capacity for a new connection, whose socket is `descriptor`. Beyond capacity_limit, closes the connection that has
+ * been idle longest, or the one with the oldest request if far too many are busy. Never closes a peer's, or a stream. If
+ * the idle one has an unread request or is in its TLS handshake, postpones the choice while memory allows. */
 void connections_make_room(struct connections *connections, int descriptor);
 /* Closes the connections whose eviction was postponed. Call it when the library has run. */
 void connections_evict_postponed(struct connections *connections);
@@ -169,38 +170,38 @@ void connections_remove(struct connection *connection);
 /* Keeps a socket that the caller is about to close, so that its client can read the last response or TLS alert. */
 void connections_linger(struct connections *connections, int descriptor);
 
-/* The client has closed its side. It may be gone, or have said all it wanted and read on (`nc -N`): an answer that comes
- * soon is still sent to whoever sent a command or a query. */
+/* Handles a client that has closed its side. It may be gone, or may have finished sending and still read (`nc -N`). So the
+ * response to a command or a query is still sent if it is ready soon. */
 void connections_hang_up(struct connection *connection);
 
 void connections_set_deadline(struct connection *connection, uint64_t milliseconds);
-/* How long so many bytes may take to go one way or the other. */
+/* Returns the milliseconds that are allowed for sending or receiving `bytes`. */
 uint64_t connections_time_for(uint64_t bytes);
-/* The same for something of its client to arrive. */
+/* Sets the deadline for input from the client. It is shorter if the client has hung up. */
 void connections_await(struct connection *connection, uint64_t milliseconds);
-/* The same for so many bytes to go one way or the other. */
+/* Sets the deadline for sending or receiving `bytes`. */
 void connections_set_deadline_bytes(struct connection *connection, uint64_t bytes);
-/* The deadline of `bytes` becomes that of `more` bytes. */
+/* Extends a deadline that was set for `bytes`, so that it covers a total of `more` bytes. */
 void connections_add_time(struct connection *connection, uint64_t bytes, uint64_t more);
 void connections_set_no_deadline(struct connection *connection);
 
-/* The library leaves it alone until http_resume. */
+/* Makes the library ignore the connection until http_resume. */
 void connections_suspend(struct connection *connection);
 
-/* Ends one now. */
+/* Shuts the connection down at once. */
 void connections_shut(struct connection *connection);
 
-/* Closes those that are late, but for streams, which are told. */
+/* Closes the connections whose deadline has passed. A stream gets the `due` callback instead. */
 void connections_sweep(struct connections *connections);
-/* The library may be ready for ever for one on which nothing goes on: it reads the extension of a chunk only as a whole,
- * and does not notice when its buffer is full. Such requests are refused here. While hands are shaken for TLS, it does not
- * notice that there is nothing to read. To be called when it has run. */
+/* Finds connections that make no progress, but that the library may consider ready for ever. It reads a chunk extension
+ * only as a whole, and does not notice when its buffer is full; such requests are rejected here. During a TLS handshake, it
+ * does not notice that there is nothing to read. Call this after the library has run. */
 void connections_end_stuck(struct connections *connections);
-/* Tells requests of clients that have gone. */
+/* Notifies the requests whose clients have hung up. */
 void connections_collect_hang_ups(struct connections *connections);
-/* A request has begun. */
+/* Records that a request has begun. */
 void connections_begin(struct connection *connection);
-/* No more connections are taken: closes those on which nobody asks anything. One that is new, or on which bytes have
+/* Closes the connections without a request, once the server has stopped accepting. One that is new, or on which bytes have
  * arrived, has CONNECTIONS_DRAIN_MS for its request to begin. */
 void connections_close_idle(struct connections *connections);
 /* Closes the connections of clients that are between two requests. */

@@ -15,7 +15,7 @@ struct request;
 struct extension_api {
     /* Returns true if the path is in this API's namespace, whether or not a route exists for it. */
     bool (*owns)(const char *path, size_t size);
-    /* Looks up a route, like route_find. */
+    /* Returns the route for a request, like route_find. */
     const struct route *(*find)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
     /* Responds to a request that was rejected, either before its handler or by it. */
     void (*respond_problem)(struct request *request, const struct problem *problem);

@@ -70,12 +70,12 @@ static bool member_names(const struct node *node, struct json_span host, bool fo
     return false;
 }
 
-/* How a browser calls the machine that it runs on, and a container the one that it runs on. */
+/* Returns true for the names by which a browser, or a container, reaches the machine that it runs on. */
 static bool is_own_machine(struct json_span name) {
     return same(name, json_span_of("localhost")) || same(name, json_span_of("host.docker.internal"));
 }
 
-/* Of a node, or of --allow-host. */
+/* Returns true if `name` is the host of a node, or is listed in --allow-host. */
 static bool is_named(const struct guard *guard, struct json_span name) {
     if (is_own_machine(name) || names(guard->advertise_url, name) || names(guard->client_url, name)) {
         return true;
@@ -109,7 +109,7 @@ bool guard_host_is_for_members(const struct guard *guard, const char *host, size
            (names(guard->advertise_url, name) || member_names(guard->node, name, false));
 }
 
-/* A source of a Content-Security-Policy, which has no form for an IPv6 address; " HOST:*". */
+/* Appends " HOST:*" as a source of a Content-Security-Policy, which has no syntax for an IPv6 address. */
 static void add_source(const char *url, char *text, size_t size) {
     char source[MEMBERS_URLS_SIZE + 4];
     struct json_span host = read_host(url_split_string(url));
@@ -146,7 +146,7 @@ bool guard_knows_page(const struct guard *guard, const struct head *head) {
     return origin.scheme.data != NULL && origin.rest.size == 0 && host.size > 0 && is_named(guard, host);
 }
 
-/* Our scheme and the Host field, where the scheme's own port may be written or left out. */
+/* Returns true if `origin` is this server's scheme with the Host field. The scheme's default port is optional. */
 static bool is_own(bool tls, const struct head_value *origin, const struct head_value *host) {
     const char *scheme = tls ? "https://" : "http://";
     const char *port = tls ? ":443" : ":80";
@@ -186,8 +186,8 @@ enum guard_origin guard_origin(const struct guard *guard, const struct head *hea
         return GUARD_FOREIGN;
     }
     struct json_span name = {origin->text, origin->size};
-    /* Between us and the page may stand who speaks https for us, or gives us another Host: then our clients' URL tells, or
-     * the browser. */
+    /* A proxy may terminate TLS, or change the Host field. The node's own page is then recognized by the client URL, or by
+     * the browser's Sec-Fetch-Site. */
     if (host_allowed &&
         (is_own(guard->tls, origin, &head->host) || head_is_same_origin(head) || is_origin_of(guard->client_url, name))) {
         return GUARD_OWN;

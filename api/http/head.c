@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* Which field of `struct head` a name stands for; NULL for those that nobody here reads. */
+/* Returns the member of `head` for a field name, or NULL if the server does not use that field. */
 static struct head_value *field(struct head *head, const char *name, size_t size) {
 #define FIELD(name, member)                                                                                                \
     { name, sizeof(name) - 1, offsetof(struct head, member) }

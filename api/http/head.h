@@ -1,4 +1,4 @@
-/* What this server reads in a request's header fields, gathered in one pass. */
+/* The header fields of a request that this server uses, collected in one pass. */
 #ifndef RAFTD_API_HEAD_H
 #define RAFTD_API_HEAD_H
 
@@ -8,11 +8,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A field's value; borrowed from the HTTP library until the request is answered. NULL: the field is absent. */
+/* A field's value, borrowed from the HTTP library until the response is sent. `text` is NULL if the field is absent. */
 struct head_value {
     const char *text;
     size_t size;
-    unsigned count; /* How often the field is there; `text` is the first one's. */
+    unsigned count; /* The number of occurrences; `text` is the value of the first. */
 };
 
 struct head {
@@ -28,9 +28,10 @@ struct head {
     struct head_value idempotency_key;
     struct head_value expect;
     struct head_value
-        authorization;            /* The field with the token: Raft-Token if the request has it, or else Authorization. */
-    struct head_value token;      /* Raft-Token, for clients behind a proxy that takes Authorization for itself. */
-    struct head_value fetch_site; /* Sec-Fetch-Site, and -Dest: which page makes the browser ask, and what for. */
+        authorization;       /* The field with the token: Raft-Token if the request has it, or else Authorization. */
+    struct head_value token; /* Raft-Token, for clients behind a proxy that takes Authorization for itself. */
+    /* Sec-Fetch-Site: the origin of the page that caused the request, relative to this one. */
+    struct head_value fetch_site;
     struct head_value fetch_dest;
     struct head_value fetch_mode;
     struct head_value accept_language;  /* All browsers send it, and no page can leave it out; other nodes do not. */
@@ -58,9 +59,9 @@ bool head_has_prefix(const struct head_value *value, const char *prefix);
 /* Removes the text up to the first `separator` from `list`, and returns it without the white space around it. */
 struct head_value head_take_item(struct head_value *list, char separator);
 
-/* Why the end of this request's body cannot be told for certain (two lengths, length and encoding, an encoding that is not
- * chunked, a name that others might take for one of these), which server is meant (two hosts), or what a field says (a NUL
- * in it): where two parties could read it differently, requests can be smuggled. NULL: all is well. */
+/* Returns the reason why two servers could parse the request differently, which allows request smuggling, or NULL. The end
+ * of the body may be ambiguous: two lengths, a length and an encoding, an encoding that is not chunked, or a name that
+ * others might mistake for one of these. So may the intended server (two hosts), or a field's value (a NUL in it). */
 const char *head_ambiguity(const struct head *head);
 
 /* True when the media type, parameters such as charset aside, is application/x-ndjson. */
@@ -75,11 +76,11 @@ bool head_prefers_json(const struct head *head);
 /* Returns true if the media type is application/grpc, with or without a suffix such as "+proto". */
 bool head_is_grpc(const struct head *head);
 
-/* True when a browser says that the page of another site asks, without being asked for by whoever sits there: for an image,
- * a script or a frame of its own. Such requests have no Origin. What a click leads to is shown whole, as a document. */
+/* Returns true if the browser reports that a page of another site has caused the request without its user, for an image, a
+ * script or a frame. Such requests have no Origin. A click on a link does not count, because it loads a whole document. */
 bool head_is_embedded(const struct head *head);
 
-/* True when a browser says that the page which asks is one of the server that it asks, as it knows that. */
+/* Returns true if the browser reports that the requesting page has the same origin as the server that it addresses. */
 bool head_is_same_origin(const struct head *head);
 
 /* True when If-None-Match lists `etag` (quoted text), weakly or not, or is an asterisk. Ignores a suffix such as "-gzip",

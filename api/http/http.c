@@ -333,8 +333,8 @@ void http_destroy(struct http *http) {
             request_hung_up(&connections->slots[i]->request);
         }
     }
-    /* The library aborts when it is stopped while a connection is suspended; resuming takes effect in its next run, and
-     * what has arrived meanwhile would begin to wait there. */
+    /* The library aborts if it is stopped while a connection is suspended. Resuming takes effect only in its next run, in
+     * which newly arrived requests could begin to wait. */
     for (int i = 0; i < DESTROY_ROUNDS_MAX && connections->open > 0; i++) {
         run_library(http);
         if (connections->suspended == 0) {

@@ -72,7 +72,7 @@ struct api {
     struct listener listeners[LISTENERS_MAX];               /* With the ports that they are bound to. */
     size_t listener_count;
     struct peer_hosts *peer_hosts; /* Owned; NULL unless peers have a certificate of their own. */
-    /* Looks up a route in the table of all routes, like route_search. */
+    /* Searches the table of all routes, like route_search. */
     const struct route *(*find_route)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
     void *extension_state; /* State of options.extension_api; NULL: there is none. */
     bool has_work;         /* The extension API has yielded, so the loop must not sleep. */

@@ -7,10 +7,10 @@
 
 #include <stdint.h>
 
-/* Binds and listens on a host (an address, `[::1]` in brackets or not, or a name) and port; 0: the kernel chooses. Of a
- * name with addresses of both families IPv4 is tried first, since that is what people who write localhost reach. `::` takes
- * IPv4 as well, or alone where the kernel has no IPv6. Answers a descriptor, and the port in `out_port`; -1 with a sentence
- * in `out_message`. */
+/* Binds to a host and a port, and listens. `host` is a name or an address; brackets as in `[::1]` are optional. For port 0,
+ * the kernel chooses one. If a name has addresses of both families, IPv4 is tried first, because clients that use localhost
+ * reach that one. `::` also accepts IPv4, or only IPv4 if the kernel has no IPv6. Returns the descriptor and sets
+ * `out_port`, or returns -1 and sets `out_message`. */
 int listen_open(const char *host, uint16_t port, uint16_t *out_port, struct storage_message *out_message);
 
 /* Returns true if the socket is bound to a loopback address. */

@@ -9,7 +9,7 @@
 struct parameter {
     const char *name;
     unsigned bit;
-    const char *wanted; /* What a good value looks like, for people. */
+    const char *wanted; /* Describes a valid value, for error messages. */
     bool (*read)(const char *text, size_t size, struct parameters *parameters);
 };
 

@@ -21,7 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Texts of targets above this are not kept for the next request. */
+/* A larger buffer for the target is not kept for the next request. */
 enum { TEXT_KEPT_MAX = 2048 };
 
 void request_target(struct request *request, const char *raw) {
@@ -39,7 +39,7 @@ void request_target(struct request *request, const char *raw) {
     request->stage = REQUEST_TARGET;
 }
 
-/* The first reason counts: the others are not looked for. */
+/* Marks the request as rejected. Only the first reason is kept. */
 static void refuse(struct request *request, enum problem_code code, const char *detail) {
     if (!request->refused) {
         request->refused = true;
@@ -103,14 +103,14 @@ static void judge_sender(struct request *request) {
     if (!host && !any_host && !route_takes_any_host(target->path, target->path_size) && !is_login(request)) {
         reject_host(request);
     }
-    /* Peers name us as they like. But a page that has pointed its own name here (DNS rebinding) sends no Origin with a GET,
-     * nor over http a Sec-Fetch-Site. */
+    /* Peers may use any name for this node. But a page that has pointed its own name here (DNS rebinding) sends no Origin
+     * with a GET, and over http no Sec-Fetch-Site either. */
     if (!host && request->route != NULL && request->route->role == TOKENS_PEER && head->accept_language.count > 0) {
         refuse(request, PROBLEM_FORBIDDEN, "only other nodes may use this path with an unknown Host");
     }
     enum guard_origin origin = guard_origin(guard, head, host);
     if (origin == GUARD_FOREIGN && route_is_health(target->path, target->path_size) && guard_knows_page(guard, head)) {
-        origin = GUARD_LISTED; /* The page of a node that has died looks for a living one. */
+        origin = GUARD_LISTED; /* The page of a failed node probes the others to find one that runs. */
     }
     request->listed_origin = origin == GUARD_LISTED;
     if (origin == GUARD_FOREIGN) {
@@ -120,7 +120,7 @@ static void judge_sender(struct request *request) {
     }
 }
 
-/* A session's number means something in its own cluster only: one that was restored or recovered gives it out again. */
+/* Checks Raft-Cluster. A session's number is valid only in its own cluster: a restored or recovered one reuses it. */
 static void judge_cluster(struct request *request) {
     const struct head_value *meant = &request->head.cluster;
     struct node_brief brief;
@@ -329,8 +329,8 @@ static void judge_body(struct request *request) {
     }
 }
 
-/* An early answer ends the connection, since the library cannot pass over a body after it. A small body is read all the
- * same, so that the connection lives on. */
+/* Returns true if a rejection can wait until the body is read. An early response ends the connection, because the library
+ * cannot skip a body afterwards. So a small body is read anyway, to keep the connection. */
 static bool can_wait(const struct request *request) {
     const struct head *head = &request->head;
     return request->problem.code != PROBLEM_TOO_LARGE && !head->chunked && head->body_bytes <= API_DROPPED_BODY_MAX &&
@@ -374,8 +374,8 @@ void request_check_head(struct request *request, const char *method, bool comple
     request->stage = REQUEST_BODY;
 }
 
-/* Answers past the library, and ends the connection (so false): where a body without a length has grown past what may be,
- * and its end may never come, or where the library has no room for an answer. */
+/* Sends an error without the library. Returns false, which ends the connection. This is for a body without a length that
+ * has exceeded its limit and may never end, and for a library that has no space for a response. */
 static bool cut(struct request *request, enum problem_code code, const char *detail) {
     request->unread = true;
     refuse(request, code, detail);
@@ -443,7 +443,7 @@ static bool is_as_asked(const struct request *request, size_t *out_offset) {
 
 void request_handle(struct request *request) {
     assert(request->stage == REQUEST_BODY);
-    if (!http_has_room(request, 0)) { /* The library would close without a word, when all is done. */
+    if (!http_has_room(request, 0)) { /* The library would close without a response, after all the work. */
         api_record_limit(request->api, LIMIT_HEADER_BYTES);
         cut(request, PROBLEM_TOO_LARGE,
             "the header fields of this request are too large: they leave no room for the response's");

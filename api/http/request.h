@@ -1,11 +1,12 @@
-/* One request, from its first line to the last byte of its answer. The HTTP library calls in; what can be refused is
- * refused as early as it is known; a whole request goes to its route's handler, which answers at once or makes it wait.
+/* One request, from its first line to the last byte of its response. The HTTP library calls the functions here. A request
+ * is rejected as early as possible. A complete request goes to its route's handler, which responds at once or makes it
+ * wait.
  *
- *     target -> head -> (data)* -> handle -> [waiting] -> answered | streaming
+ *     target -> head -> (data)* -> handle -> [waiting] -> responded | streaming
  *
- * A handler that has to wait starts something that ends in a callback, calls request_wait, and answers in that callback.
- * Meanwhile the library neither reads from its connection nor times it. When its client hangs up, `cancel` is called and
- * nothing else will be. */
+ * A handler that has to wait starts an operation with a callback, calls request_wait, and responds in that callback. Until
+ * then the library neither reads from the connection nor times it out. If the client hangs up, `cancel` is called, and no
+ * other callback. */
 #ifndef RAFTD_API_REQUEST_H
 #define RAFTD_API_REQUEST_H
 
@@ -23,13 +24,13 @@ struct user_request;
 
 enum request_stage {
     REQUEST_NONE,    /* Between requests. */
-    REQUEST_TARGET,  /* Its first line is there. */
-    REQUEST_HEAD,    /* Its header fields are there, and being judged. */
-    REQUEST_BODY,    /* Its body is coming. */
-    REQUEST_WORKING, /* Whole, in its handler. */
-    REQUEST_WAITING, /* Suspended until somebody answers it. */
+    REQUEST_TARGET,  /* The request line has arrived. */
+    REQUEST_HEAD,    /* The header fields have arrived, and are being checked. */
+    REQUEST_BODY,    /* The body is being received. */
+    REQUEST_WORKING, /* The request is complete, and its handler is running. */
+    REQUEST_WAITING, /* Suspended until a callback responds. */
     REQUEST_ANSWERED,
-    REQUEST_STREAMING /* Being answered for as long as it likes. */
+    REQUEST_STREAMING /* The response is a stream without a fixed end. */
 };
 
 struct request_body {
@@ -37,7 +38,7 @@ struct request_body {
     size_t size;
     size_t capacity;
     size_t limit;
-    bool drop; /* Read and forget. */
+    bool drop; /* The body is read and discarded. */
 };
 
 struct request {
@@ -47,26 +48,26 @@ struct request {
     enum request_stage stage;
     const char *method;
     const struct route *route;             /* NULL: none. */
-    const struct extension_api *other_api; /* Whose business the path is; NULL: this interface's own. */
+    const struct extension_api *other_api; /* The extension API that owns the path; NULL: raftd's own API does. */
     char allow[ROUTE_ALLOW_SIZE];
     char *text; /* Owned; the raw target, and after it the decoded path. Kept from request to request. */
     size_t text_capacity;
-    const char *target_end; /* Where the target ends for the library. */
+    const char *target_end; /* The end of the target in the library's buffer. */
     struct access_principal who;
     struct target target;
     struct head head;
     struct parameters parameters;
-    uint64_t begun_us; /* When it was whole; 0: it never was. */
+    uint64_t begun_us; /* The time at which the request was complete; 0: it never was. */
     uint64_t path_id;  /* The number in the path, where the route has one. */
     struct request_body body;
     struct throttle_entry throttled;
     struct charge body_charge;     /* Lasts until the request ends, because its command or query keeps the body. */
     struct charge response_charge; /* The buffer of the response, or the space that is reserved for it. */
     bool v1;
-    bool preflight; /* A browser asks for a page of a listed origin whether it may ask. */
-    bool refused;   /* To be answered with `problem` as soon as may be. */
-    bool unread;    /* Answered while its body may still be coming: the connection ends with it. */
-    bool gone;      /* The client has hung up: there is nobody to answer. */
+    bool preflight; /* A CORS preflight request for a page of a listed origin. */
+    bool refused;   /* The response will be `problem`, as soon as it can be sent. */
+    bool unread;    /* The response was sent while the body may still be arriving, so the connection ends with it. */
+    bool gone;      /* The client has hung up, so no response is sent. */
     bool listed_origin;
     struct problem problem;
     struct ignored_members ignored; /* The value of Raft-Ignored. */
@@ -87,55 +88,60 @@ struct request {
     size_t bad_offset;            /* The offset at which the body of a rejected command stops being JSON. */
 };
 
-/* The library's calls, by api/http/http.c and api/grpc/http_stream.c. `raw` is the target as it came. */
+/* Begins a request; `raw` is the target as it was received. api/http/http.c and api/grpc/http_stream.c call this and the
+ * following functions. */
 void request_target(struct request *request, const char *raw);
 /* Checks `request->head`, which the caller has filled in. `complete_target` is false if a NUL has truncated the target. */
 void request_check_head(struct request *request, const char *method, bool complete_target, bool needs_host);
-/* Part of the body. False: end the connection. */
+/* Adds a part of the body. Returns false if the connection must be closed. */
 bool request_data(struct request *request, const char *bytes, size_t size);
-/* What stands between the pieces of the body is longer than the library can read: it is answered, and has to be closed. */
+/* Rejects a request whose framing between two chunks is longer than the library can read. The connection must be closed
+ * afterwards. */
 void request_refuse_framing(struct request *request);
-/* The body is complete: answered or waiting when this returns. */
+/* Handles a request whose body is complete. On return, the request has its response or is waiting. */
 void request_handle(struct request *request);
-/* Back to REQUEST_NONE, ready for the next one on the connection; cancels what still waits. */
+/* Resets the request to REQUEST_NONE for the next one on the connection. Cancels it if it is still waiting. */
 void request_end(struct request *request);
-/* The client has hung up. */
+/* Reports that the client has hung up. */
 void request_hung_up(struct request *request);
-/* The time given to it is over. False: its connection must be closed. */
+/* Reports that the request's deadline has passed. Returns false if the connection must be closed. */
 bool request_due(struct request *request);
-/* Frees what is kept from request to request. */
+/* Frees the memory that is kept from one request to the next. */
 void request_clear(struct request *request);
 
 struct user_request request_describe_user(struct request *request);
 
 /* -- For handlers -- */
 
-/* The answer will come later; `cancel` undoes what was started (called at most once, never after an answer). */
+/* Defers the response. `cancel` undoes what the handler has started; it is called at most once, and never after a
+ * response. */
 void request_wait(struct request *request, void (*cancel)(struct request *request), void *state);
-/* The same where the node is asked, which answers the request's `ticket`: what was asked is cancelled. */
+/* Like request_wait, for a call of the node that has returned the request's `ticket`. Cancelling cancels that call. */
 void request_wait_node(struct request *request);
-/* While it waits, `due` is called when the time of http_set_due has come; the handler sets the next, or none. */
+/* Has `due` called at the time of http_set_due while the request waits. The handler then sets the next time, or none. */
 void request_wait_due(struct request *request, void (*due)(struct request *request));
-/* After an answer that is a stream (http_stream): it goes on until it ends by itself or its client is gone, when `cancel`
- * is called. `due` is called when the time of http_set_due has come; the handler sets the next. The state stays. */
+/* Marks the request as streaming, after http_stream. The stream continues until it ends by itself, or until its client
+ * disconnects, which calls `cancel`. `due` is called at the time of http_set_due, and must set the next time. `state` is
+ * kept. */
 void request_stream(struct request *request, void (*cancel)(struct request *request), void (*due)(struct request *request));
 /* Responds to a GET whose keys are denied. For one of etcd's users, first waits for a read index, and runs the handler
  * again. */
 void request_deny(struct request *request, const struct problem *problem);
-/* Closes the connection without an answer, so that clients with several nodes ask another one. /metrics counts it as 503.
- */
+/* Closes the connection without a response, so that a client with several endpoints tries another one. /metrics counts that
+ * as a 503. */
 void request_close(struct request *request);
-/* Its client has called this node by the host of a member's own URL, as inside a network of containers. */
+/* Returns true if the client has addressed this node by the host of a member's own URL, as inside a network of
+ * containers. */
 bool request_is_inside(const struct request *request);
-/* The URL of a member for the client of this request: `url` for one that is inside, `client_url` for others, unless it is
- * NULL. With separate ports, `url` serves no clients, so an unknown client URL is returned as "". */
+/* Returns a member's URL for the client of this request: `url` if request_is_inside or if `client_url` is NULL, and
+ * otherwise `client_url`. With separate ports, `url` serves no clients, so an unknown client URL is returned as "". */
 const char *request_member_url(const struct request *request, const char *url, const char *client_url);
 /* Replaces a byte order mark with spaces. If the body is UTF-16, as PowerShell writes it, or is compressed, responds with
  * an error and returns false. Only the handlers of ROUTE_MESSAGE need to call it. */
 bool request_check_json_encoding(struct request *request);
 /* Returns the bytes of the body, which the caller must free. */
 char *request_take_bytes(struct request *request);
-/* Hands the body over as a counted buffer with one reference, the caller's. */
+/* Returns the body as a counted buffer. The caller owns its only reference. */
 struct buffer *request_take_body(struct request *request);
 
 /* Returns true for a read of a tool, such as the page, which does not count as a client's. The request must have a route.

@@ -1,4 +1,4 @@
-/* What can be asked: method, path, handler, and what is checked before the handler sees it. api/route_table.c has all. */
+/* A route: its method, path and handler, and the checks that precede the handler. api/route_table.c lists all routes. */
 #ifndef RAFTD_API_ROUTE_H
 #define RAFTD_API_ROUTE_H
 
@@ -13,14 +13,14 @@
 struct request;
 
 enum route_body {
-    ROUTE_NO_BODY, /* One that comes all the same is read and dropped. */
-    ROUTE_UNUSED,  /* There is nothing to say in one; what comes all the same is JSON, or refused. */
+    ROUTE_NO_BODY, /* A body that is sent anyway is read and dropped. */
+    ROUTE_UNUSED,  /* The body has no meaning. If one is sent anyway, it must be JSON. */
     ROUTE_COMMAND, /* Up to the command limit, or the NDJSON limit. */
     ROUTE_MESSAGE, /* Up to the command limit, whatever its type. */
     ROUTE_QUERY,
-    ROUTE_WISH, /* A small object that says how; the query limit. */
+    ROUTE_WISH, /* A small object with the request's options; up to the query limit. */
     ROUTE_PEER,
-    ROUTE_CHUNK /* A piece of a snapshot file, from a peer. */
+    ROUTE_CHUNK /* A chunk of a snapshot file, from a peer. */
 };
 
 /* The clients that may use a route while etcd's Auth is enabled. */
@@ -31,10 +31,10 @@ enum route_users {
 };
 
 struct route {
-    const char *method; /* GET answers HEAD as well. */
+    const char *method; /* A route for GET also serves HEAD. */
     const char *path;   /* "/{file}": the page's files; "{id}" in it: a number, or a member's name. */
     void (*handle)(struct request *request);
-    enum tokens_role role; /* Who may ask, where tokens are asked for. */
+    enum tokens_role role; /* The role that a client needs if the node requires tokens. */
     unsigned parameters;   /* PARAMETER_ bits of the query parameters it knows. */
     enum route_body body;
     enum route_class class;
@@ -43,7 +43,7 @@ struct route {
     bool allows_limited;    /* A token that is limited to prefixes may use it; the handler checks the keys. */
     bool allows_operations; /* So may a token that is limited to operations; the handler checks the operation. */
     bool plain_token;       /* The Authorization field may hold the token alone. */
-    bool ends_with_client;  /* Who closes its side has gone, and does not read on. */
+    bool ends_with_client;  /* A client that closes its side counts as disconnected, and not as still reading. */
     bool is_monitoring;     /* Its requests are not counted as those of clients, whatever its class. */
     bool reads_keys;        /* Its queries read a service's keys, without the author's handlers. */
     enum message_kind kind; /* Below /raft/v1/. */
@@ -56,28 +56,29 @@ struct route {
 
 enum { ROUTE_ALLOW_SIZE = 32 };
 
-/* The row of `table` for a decoded path. NULL: an unknown path, `out_allow` is then empty, or a method it does not take,
- * `out_allow` then lists those that it takes. */
+/* Returns the row of `table` for a method and a decoded path, or NULL. In that case `out_allow` lists the methods that the
+ * path accepts, and is empty for an unknown path. */
 const struct route *route_search(const struct route *table, size_t count, const char *method, const char *path, size_t size,
                                  char out_allow[ROUTE_ALLOW_SIZE]);
 
-/* The number that stands in the path of a route that was found for it; 0 when the route has none. False: it is 0 or above
- * RAFT_NUMBER_MAX. */
+/* Reads the number in a path that matches `route`, or sets 0 if the route has none. Returns false if the number in the path
+ * is 0 or above RAFT_NUMBER_MAX. */
 bool route_read_id(const struct route *route, const char *path, size_t size, uint64_t *out_id);
 
 /* Returns the member's name that stands in the path instead of a number, or an empty span. */
 struct json_span route_find_name(const struct route *route, const char *path, size_t size);
 
-/* Answers there, errors included, carry the Raft- fields. */
+/* Returns true for a path below /v1. Its responses, including errors, carry the Raft- fields. */
 bool route_is_v1(const char *path, size_t size);
 
 /* Returns true if the rest of the path is a key. */
 bool route_has_key(const char *path, size_t size);
 
-/* Whether the node runs and is ready. Everybody may know that. */
+/* Returns true for the paths that report whether the node runs and is ready. That information is public. */
 bool route_is_health(const char *path, size_t size);
 
-/* Host is not looked at there, whatever is asked: probes of load balancers and peers name us as they like. */
+/* Returns true if Host is not checked for this path, with any method. Peers and the probes of load balancers may use any
+ * name for this node. */
 bool route_takes_any_host(const char *path, size_t size);
 
 /* The page's files and the description of this API, built into the binary. The table is made by api/assets.sh from what
@@ -85,7 +86,7 @@ bool route_takes_any_host(const char *path, size_t size);
 struct asset {
     const char *path; /* "/style.css"; the page itself is there as "/" too. */
     const char *content_type;
-    const char *etag; /* Of its bytes, in quotes. */
+    const char *etag; /* Derived from the contents; includes the quotes. */
     const char *begin;
     const char *end;
 };
@@ -93,7 +94,7 @@ struct asset {
 extern const struct asset asset_table[];
 extern const size_t asset_count;
 
-/* NULL: there is none of that name. */
+/* Returns the asset with that path, or NULL. */
 const struct asset *asset_find(const char *path, size_t size);
 
 #endif
