@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The first bound that is shown, a power of two in microseconds: below it nobody asks. */
+/* The lowest bucket bound of each histogram, as a power of two in microseconds. Shorter times are of no interest. */
 enum { FIRST_OF_WRITES = 6, FIRST_OF_APPLYING = 0, FIRST_OF_REQUESTS = 7, FIRST_OF_PEERS = 6 };
 
 static void write_identity(struct exposition *text, const struct api *api, const struct node_status *status) {

@@ -1,5 +1,5 @@
-/* Each line is judged by itself. Those that are bad get their problem here, the others go to the node together, and the
- * answers are put back into the order of the lines. */
+/* Handles a batch with one command on each line. Each line is validated by itself. Invalid lines get their error here, and
+ * the others are proposed together. The response lists the outcomes in the order of the lines. */
 #include "api/routes/propose_lines.h"
 
 #include "api/http/answer.h"
@@ -48,12 +48,13 @@ bool lines_next(struct lines *lines, const char **out_line, size_t *out_size) {
     return false;
 }
 
-/* What became of one line at the door. Small, since there may be many: problems are spelt out when they are written. */
+/* The result of validating one line. It is small because there may be many; a problem's text is formatted only when it is
+ * written. */
 struct verdict {
-    enum problem_code code; /* PROBLEM_NONE: it went to the node. */
+    enum problem_code code; /* PROBLEM_NONE: the line is proposed. */
     struct cause cause;
-    size_t offset;      /* Of bad_json, in its line. */
-    const char *reason; /* Of bad_json. */
+    size_t offset;      /* For bad_json: the offset in the line. */
+    const char *reason; /* For bad_json. */
     char *detail;       /* Owned; for invalid_command and forbidden. NULL: the code implies it. */
 };
 
@@ -94,7 +95,7 @@ static struct verdict judge(struct request *request, const char *line, size_t si
     struct verdict verdict = {.reason = ""};
     struct problem problem;
     bool may_ignore;
-    size_t mark = text_encoding_bom_size(line, size); /* Of a file that was put behind another one. */
+    size_t mark = text_encoding_bom_size(line, size); /* Concatenated files may each have a byte order mark. */
     if (command_size(line, size) > request->api->options.limits.command_bytes_max) {
         verdict.code = PROBLEM_TOO_LARGE;
         verdict.cause.limit = LIMIT_COMMAND_BYTES;
@@ -170,7 +171,7 @@ static size_t size_of_results(const struct message_outcome *outcomes, size_t cou
 static void answer_lines(struct request *request, const struct batch *batch, const struct message_outcome *outcomes,
                          size_t count) {
     assert(count == batch->command_count);
-    /* What changed is told in any case; results are left out where they would take too much memory. */
+    /* The outcomes are always reported. The results are omitted if they would take too much memory. */
     size_t size = size_of_lines(request, batch) + size_of_results(outcomes, count);
     charge_set(&request->body_charge, 0);
     bool room = answer_has_room(request, size);
@@ -230,7 +231,7 @@ static void done(void *context, const struct message_outcome *outcomes, size_t c
     request->api->http_metrics.overloaded += overloaded ? 1 : 0;
     enum problem_code first = outcomes[0].problem.code;
     if (!request->parameters.wait.forward && (first == PROBLEM_NOT_LEADER || first == PROBLEM_NO_LEADER)) {
-        /* This node passes nothing on: the body goes elsewhere as a whole. */
+        /* The request forbids forwarding, so the client must send the whole body to the leader. */
         redirect_or_problem(request, &outcomes[0].problem);
     } else {
         answer_lines(request, batch, outcomes, count);
@@ -238,8 +239,8 @@ static void done(void *context, const struct message_outcome *outcomes, size_t c
     batch_destroy(batch);
 }
 
-/* Does the body spread a value over several lines, as `jq` does without -c? Taken line by line, some of its parts could be
- * commands. Looks at the first line and the last one. */
+/* Returns true if the body spreads one value over several lines, as `jq` does without -c. Some of those lines could be
+ * mistaken for commands. Checks only the first and the last line. */
 static bool is_spread(const struct buffer *body, size_t *out_offset) {
     struct lines lines = lines_open(body->data, body->size);
     const char *line;
@@ -276,7 +277,7 @@ static bool is_joined(const struct buffer *body, size_t *out_offset) {
            json_has_second_value(body->data, body->size, *out_offset);
 }
 
-/* Somebody else leads, or nobody, and nothing is to be passed on: the body is refused as a whole, whatever is in it. */
+/* Returns true if this node does not lead and must not forward. The whole body is then rejected, whatever it contains. */
 static bool is_elsewhere(const struct request *request) {
     struct node_brief brief;
     node_brief(request->api->node, &brief);

@@ -40,7 +40,7 @@ static void write_path(const struct target *target, struct json_writer *writer) 
     }
 }
 
-/* Path and query as they were sent, less forward: the leader shall not be told to send the client on. */
+/* Writes the path and the query as they were sent, but omits `forward`, so that the leader does not redirect again. */
 static void write_target(const struct target *target, struct json_writer *writer) {
     write_path(target, writer);
     const char *at = target->query;
@@ -77,7 +77,7 @@ static void answer_redirect(struct request *request, raft_node_id leader, const 
     problem_set(&problem, PROBLEM_NOT_LEADER, false, "node %llu is the leader, at %s", (unsigned long long)leader, url);
     if (!http_has_room(request, size)) {
         free(text);
-        answer_problem(request, &problem); /* 503: it cannot say where to, but who is there. */
+        answer_problem(request, &problem); /* The Location does not fit, so a 503 only names the leader. */
         return;
     }
     struct json_writer body = {0};
@@ -105,8 +105,8 @@ static void told(void *context) {
         answer_reject(request, PROBLEM_NOT_LEADER, "node %llu leads, but another node or cluster answers at its URL, %s",
                       (unsigned long long)leader->id, leader->url);
     } else {
-        /* What it said, now or before, or else the URL that peers use: the client learns by itself whether it reaches it.
-         */
+        /* Uses the client URL that the leader has reported, now or earlier, or else its peer URL. The client finds out by
+         * itself whether it can reach that. */
         answer_redirect(request, leader->id, leader->url,
                         client_urls_find(&request->api->client_urls, leader->id, leader->url, 0));
     }

@@ -7,7 +7,7 @@ struct request;
 /* GET /v1/cluster: every member as seen from this node. */
 void cluster_handle(struct request *request);
 
-/* GET /raft/v1/reach: whom this node reaches, for a node that gathers it for GET /v1/doctor. */
+/* GET /raft/v1/reach: the members that this node can reach, for the node that serves GET /v1/doctor. */
 void peers_reached_handle(struct request *request);
 
 /* GET /v1/trace/{id}: the steps that all members recorded for the traced write at that index (server/node/traces.h). */
@@ -34,11 +34,11 @@ enum {
     CLUSTER_WATCH_STALLED_MS = 30000
 };
 
-/* GET /v1/cluster/watch: all members as seen from this node, live, as Server-Sent Events. What the page lives on.
+/* GET /v1/cluster/watch: all members as seen from this node, live, as Server-Sent Events. The web page is built on it.
  *
- * `cluster` has what GET /v1/cluster returns, every MEMBERS_LIVE_ROUND_MS; `events` what happened to one member, when there
- * is something new. A reader that is slow misses updates: the next is written when it has taken the last. One that takes
- * nothing for CLUSTER_WATCH_STALLED_MS is cut off. */
+ * The event `cluster` has the result of GET /v1/cluster, every MEMBERS_LIVE_ROUND_MS. The event `events` has one member's
+ * events, when there are new ones. A slow reader misses updates: the next one is written only when it has read the last. A
+ * reader that reads nothing for CLUSTER_WATCH_STALLED_MS is disconnected. */
 void cluster_watch_handle(struct request *request);
 
 #endif

@@ -15,31 +15,31 @@
 struct place {
     struct members_live *live; /* Borrowed. */
     raft_node_id id;           /* 0: free. */
-    bool told;                 /* Its first question has ended. */
+    bool told;                 /* The first request for its status has ended. */
     char url[MEMBERS_URL_SIZE];
     char client_url[MEMBERS_URL_SIZE];
-    uint64_t ticket; /* Of the question for its status; 0: none is under way. */
+    uint64_t ticket; /* The pending request for its status; 0: none. */
     uint64_t asked_us;
     uint64_t round_trip_us;
     char *body; /* Its status, owned; NULL: not reachable. */
     size_t size;
-    uint64_t noted;        /* How many events its status says that there are, */
-    uint64_t events_noted; /* and said when these were asked for: */
+    uint64_t noted;        /* The number of events according to its last status. */
+    uint64_t events_noted; /* The value of `noted` when `events` was requested. */
     uint64_t events_ticket;
     char *events; /* Owned. */
     size_t events_size;
-    uint64_t events_ms;      /* When they came. */
-    uint64_t events_version; /* Of no other answer. */
+    uint64_t events_ms;      /* The time at which `events` arrived. */
+    uint64_t events_version; /* Unique among all responses with events. */
 };
 
 struct members_live {
     struct api *api;
     unsigned readers;
-    uint64_t round_ms;                         /* When it was last asked around; 0: never. */
-    uint64_t version;                          /* Of the newest events. */
-    size_t turn;                               /* Whose it is to be asked next. */
-    struct json_writer views[2];               /* For clients outside and inside; empty: not written since more is known. */
-    struct node_status status;                 /* This node's own, of the last view. */
+    uint64_t round_ms;           /* The start of the last round of requests; 0: there was none. */
+    uint64_t version;            /* The highest `events_version`. */
+    size_t turn;                 /* The position in `places` of the next member to poll. */
+    struct json_writer views[2]; /* For clients outside and inside; empty: outdated, and not written again yet. */
+    struct node_status status;   /* This node's status at the last round. */
     struct place places[RAFT_MEMBERS_MAX + 1]; /* The node itself may stand outside the configuration. */
 };
 
@@ -94,8 +94,8 @@ static bool waits_for(const struct node_status *status, raft_node_id id) {
     return i < status->waiting_count;
 }
 
-/* The members; before there are any, this node and those it waits for. Who is gone makes room first: a node that waits may
- * see the others start again and again, each time under another id. */
+/* Updates `places` to the members or, before there are any, to this node and the nodes that it waits for. Frees the places
+ * of departed nodes first, because a waiting node may see the others restart many times, each time with another ID. */
 static void list_all(struct members_live *live) {
     const struct node_status *status = &live->status;
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
@@ -122,7 +122,7 @@ static void list_all(struct members_live *live) {
     }
 }
 
-/* -- Asking -- */
+/* -- Polling -- */
 
 static void discard_views(struct members_live *live) {
     json_writer_discard(&live->views[false]);
@@ -148,11 +148,11 @@ static void got_events(void *context, unsigned status, const char *body, size_t 
         place->events_ms = place->live->api->now_ms;
         place->events_version = ++place->live->version;
     } else {
-        place->events_noted = 0; /* Again, with the next status. */
+        place->events_noted = 0; /* Fetches them again after the next status. */
     }
 }
 
-/* Its samples go on although nothing happens. */
+/* Returns true if the member's events should be fetched again. Its samples change even without new events. */
 static bool has_news(const struct place *place) {
     return place->noted != place->events_noted || place->live->api->now_ms - place->events_ms >= MEMBERS_LIVE_EVENTS_MS;
 }
@@ -164,7 +164,7 @@ static void ask_events(struct place *place) {
     place->events_ticket = peers_get(place->live->api->peers, url, API_NODE_REQUEST_TIMEOUT_MS, got_events, place);
 }
 
-/* A node that has started anew counts from the beginning: different is what counts. */
+/* A restarted node counts its events from 0, so any different number means a change. */
 static void look_at_status(struct place *place) {
     struct api *api = place->live->api;
     struct json_span status = {place->body, place->size};
@@ -190,7 +190,7 @@ static void got_status(void *context, unsigned status, const char *body, size_t 
     } else {
         free(place->body);
         place->body = NULL;
-        place->events_noted = 0; /* Started anew, it may soon have as many as before. */
+        place->events_noted = 0; /* After a restart, its count may soon equal the old one. */
     }
 }
 
@@ -234,7 +234,7 @@ void members_live_turn(struct api *api) {
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
         others += is_other(live, i) ? 1 : 0;
         if (is_other(live, i) && !live->places[i].told && live->places[i].ticket == 0) {
-            ask(&live->places[i]); /* Who is new is asked at once. */
+            ask(&live->places[i]); /* A new member is polled at once. */
         }
     }
     size_t asked = others > 3 * MEMBERS_LIVE_POLLED ? (others + 2) / 3 : MEMBERS_LIVE_POLLED;
@@ -287,7 +287,7 @@ static void write_place(struct members_live *live, const struct place *place, bo
     json_write_object_end(writer);
 }
 
-/* In the order of ids, which places are not. */
+/* Returns the place with the next higher ID, or NULL. `places` is not sorted. */
 static const struct place *next_place(const struct members_live *live, raft_node_id after) {
     const struct place *next = NULL;
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
@@ -360,7 +360,7 @@ void members_live_begin(struct api *api) {
     }
     api->members_live->readers++;
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
-        api->members_live->places[i].events_noted = 0; /* Who comes later wants to hear what happened until now. */
+        api->members_live->places[i].events_noted = 0; /* A new reader needs the earlier events too. */
     }
 }
 

@@ -1,9 +1,9 @@
-/* What GET /v1/doctor knows of a cluster, and what it makes of it: problems, each with its evidence and what to do. Pure:
- * the same checkup has the same findings.
+/* The facts that GET /v1/doctor collects about a cluster, and the findings that follow from them: problems, each with its
+ * evidence and its cure. The functions are pure, so the same checkup has the same findings.
  *
- * A checkup is filled in by api/routes/doctor/doctor: what each member said of itself, twice, CHECKUP_APART_MS apart (so
- * that clocks and progress can be compared), and whom each of them reaches. What a member did not say is no evidence of
- * anything. */
+ * api/routes/doctor/doctor.c fills in a checkup. It fetches each member's status in two rounds, CHECKUP_APART_MS apart, so
+ * that clocks and progress can be compared. It also fetches the nodes that each member can reach. A fact that a member has
+ * not reported is no evidence of anything. */
 #ifndef RAFTD_API_CHECKUP_H
 #define RAFTD_API_CHECKUP_H
 
@@ -32,39 +32,40 @@ enum {
     CHECKUP_COMMAND_SIZE = 2 * SERVICE_COMMAND_SIZE,
     CHECKUP_OPTION_WARNINGS_MAX = 8, /* For one node. Its log has all. */
     CHECKUP_OPERATIONS_MAX = 4,      /* For one node and one kind of incident. Its status has all. */
-    /* What counts as too much or too little. */
-    CHECKUP_SILENT_MS = 10000,              /* Since the leader heard a member. */
-    CHECKUP_LOST_MS = 5 * 60 * 1000,        /* Silence after which the advice includes giving a member up. */
-    CHECKUP_SLOW_WRITE_MS = 100,            /* The 99th percentile of synced writes, */
-    CHECKUP_WRITES_MIN = 100,               /* when there were so many: of fewer it is the slowest one. */
-    CHECKUP_FREE_BYTES = 256 * 1024 * 1024, /* On the disk; or as much as raftd has on it already, if that is more. */
-    CHECKUP_EXPIRES_SOON_S = 14 * 86400,    /* A certificate. */
+    /* Thresholds for findings. */
+    CHECKUP_SILENT_MS = 10000,       /* Time since the leader's last contact with a member. */
+    CHECKUP_LOST_MS = 5 * 60 * 1000, /* Silence after which the advice includes giving a member up. */
+    CHECKUP_SLOW_WRITE_MS = 100,     /* For the 99th percentile of synced writes. */
+    CHECKUP_WRITES_MIN = 100,        /* With fewer writes, that percentile is just the slowest one. */
+    /* Minimum free disk space; raftd's current usage replaces it if that is more. */
+    CHECKUP_FREE_BYTES = 256 * 1024 * 1024,
+    CHECKUP_EXPIRES_SOON_S = 14 * 86400, /* Remaining lifetime of a certificate. */
     CHECKUP_EXPIRES_NOW_S = 86400,
-    CHECKUP_LEADER_CHANGES = 3,                 /* So many are borne */
-    CHECKUP_LEADER_CHANGES_MS = 15 * 60 * 1000, /* in so long. */
+    CHECKUP_LEADER_CHANGES = 3,                 /* The most changes that are tolerated in CHECKUP_LEADER_CHANGES_MS. */
+    CHECKUP_LEADER_CHANGES_MS = 15 * 60 * 1000, /* The period in which leader changes are counted. */
     CHECKUP_WALL_APART_MS = 5000,
     CHECKUP_KEY_RETENTION_MS = 5 * 60 * 1000,
     CHECKUP_LIMIT_WARNING_MS = 60 * 1000,   /* A hit of a limit of the node is a warning for this long. */
     CHECKUP_LIMIT_HINT_MS = 15 * 60 * 1000, /* Any hit is a hint for this long. */
     CHECKUP_INCIDENT_MS = 5 * 60 * 1000,    /* An operation's incident is a hint for this long. */
-    CHECKUP_DRIFT_PER_MILLE = 10,           /* Clocks worth a look; */
-    CHECKUP_DRIFT_BAD_PER_MILLE =
-        RAFT_LEASE_DRIFT_PERCENT * 10 / 2 /* half of what leases allow: others may err the other way. */
+    CHECKUP_DRIFT_PER_MILLE = 10,           /* Clock drift that is worth reporting. */
+    /* Half of what leases allow, because another clock may drift the other way. */
+    CHECKUP_DRIFT_BAD_PER_MILLE = RAFT_LEASE_DRIFT_PERCENT * 10 / 2
 };
 
 struct cJSON;
 
-/* "hint", "warning", "problem". */
+/* Returns "hint", "warning" or "problem". */
 const char *checkup_severity_name(enum checkup_severity severity);
 
-/* What another node's clocks showed, at some time between two looks at our own. */
+/* A sample of another node's clocks, taken between `sent_us` and `got_us` on this node's clock. */
 struct checkup_clock {
     bool known;
     uint64_t sent_us;
     uint64_t got_us;
-    uint64_t elapsed_us; /* Theirs. */
+    uint64_t elapsed_us; /* The other node's. */
     uint64_t got_wall_ms;
-    uint64_t wall_ms; /* Theirs; 0: not told. */
+    uint64_t wall_ms; /* The other node's; 0: not reported. */
 };
 
 struct checkup_limit {
@@ -123,12 +124,12 @@ struct checkup_node {
     char client_url[MEMBERS_URL_SIZE]; /* For the caller of the doctor; empty if unknown. */
     bool member;
     bool voter;
-    bool promote;                                   /* A learner that is to vote. */
-    bool awaited;                                   /* No member: a restored or recovered cluster waits for it. */
-    char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* As the configuration has it; empty: not known. */
-    bool answered;                                  /* The rest is what it said. */
-    char why[64];                                   /* It did not. */
-    enum peers_failure failure;                     /* The reason in `why`, as a value. */
+    bool promote;                                   /* A learner that is to be promoted. */
+    bool awaited;                                   /* Not a member, but a restored or recovered cluster waits for it. */
+    char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* The instance ID in the configuration; empty: unknown. */
+    bool answered;              /* The node has responded. The members below `failure` come from its status. */
+    char why[64];               /* The reason why it has not responded. */
+    enum peers_failure failure; /* The reason in `why`, as a value. */
     raft_node_id said_id;
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Empty: none. */
     char said_incarnation[STORAGE_INCARNATION_SIZE + 1];
@@ -137,7 +138,7 @@ struct checkup_node {
     char machine_version[65]; /* Empty if the node reports none. */
     raft_index contradicted_at;
     bool is_suspended;
-    uint64_t level;        /* The newest of the cluster's levels that its program knows. */
+    uint64_t level;        /* The highest feature level that its program supports. */
     char upgrade_adds[96]; /* What `raftctl upgrade` would add; empty: nothing. */
 
     bool is_rebuilding;
@@ -168,15 +169,16 @@ struct checkup_node {
     char why_not_ready[PROBLEM_DETAIL_SIZE]; /* From its last status; otherwise empty. */
 
     char role[16];
-    raft_node_id said_leader;               /* 0: it knows none. */
-    char waits_for[CHECKUP_TEXT_SIZE - 64]; /* While it waits; of a member of a restored cluster: who is to join. */
+    raft_node_id said_leader; /* 0: it knows none. */
+    /* The reason why it waits. For a member of a restored cluster: the nodes that have yet to join. */
+    char waits_for[CHECKUP_TEXT_SIZE - 64];
     struct checkup_wait wait;
     uint64_t term;
     uint64_t last_term;
     uint64_t last_index;
     uint64_t applied_index;
     double write_p99_ms;
-    uint64_t write_count; /* Since its start; 0 as well when it does not say. */
+    uint64_t write_count; /* Writes since its start; also 0 if it does not report them. */
     uint64_t oldest_write_ms;
     bool stalled;
     bool full;
@@ -194,10 +196,10 @@ struct checkup_node {
     uint64_t diverged_since;
     bool divergence_alarm;
     uint64_t certificate_expires_s;        /* 0 if there is no certificate, or its expiry is unknown. */
-    bool tokens_optional;                  /* Requests that have none are let in; */
-    uint64_t without_token;                /* so many were. */
-    bool tls_optional;                     /* The same of connections */
-    uint64_t without_tls;                  /* without TLS. */
+    bool tokens_optional;                  /* It accepts requests without a token. */
+    uint64_t without_token;                /* The number of such requests. */
+    bool tls_optional;                     /* It accepts connections without TLS. */
+    uint64_t without_tls;                  /* The number of such connections. */
     char open_urls[CHECKUP_TEXT_SIZE / 2]; /* Its listeners that need no credentials, separated by commas. */
     char url_problem[PROBLEM_DETAIL_SIZE]; /* Why the leader cannot call its new URL; otherwise empty. */
     raft_node_id lookup_of; /* A member that it reaches although the lookups of its name are slow or fail; 0: none. */
@@ -215,18 +217,18 @@ enum checkup_reach {
     CHECKUP_NOT_TRIED,
     CHECKUP_REACHED,
     CHECKUP_NOT_REACHED,
-    /* What comes after that says that the other one runs. */
-    CHECKUP_TOKEN_REFUSED,       /* The token of who asked, */
-    CHECKUP_CERTIFICATE_REFUSED, /* or its certificate. */
-    CHECKUP_NOT_TRUSTED          /* Who asked refuses the other's certificate. */
+    /* The following values prove that the called node runs. */
+    CHECKUP_TOKEN_REFUSED,       /* The called node rejects the caller's token. */
+    CHECKUP_CERTIFICATE_REFUSED, /* The called node rejects the caller's certificate. */
+    CHECKUP_NOT_TRUSTED          /* The caller rejects the called node's certificate. */
 };
 
-/* What the leader knows of another one. */
+/* The leader's view of another member. */
 struct checkup_peer {
     raft_node_id id;
     uint64_t match_index;
     uint64_t last_contact_ms;
-    uint64_t snapshot_percent; /* 0 as well when there is none on its way. */
+    uint64_t snapshot_percent; /* Also 0 if no snapshot is being sent. */
 };
 
 /* A member that was added and has not started. */
@@ -242,29 +244,29 @@ struct checkup {
     bool has_remote_members;
     bool has_token_file;
     bool has_audit_log;
-    char client_url[MEMBERS_URL_SIZE];            /* Of the node that was asked. */
-    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Its own; empty: none. */
-    raft_node_id leader;                          /* As it knows it. */
+    char client_url[MEMBERS_URL_SIZE];            /* The client URL of this node, which runs the doctor. */
+    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* This node's cluster; empty: none. */
+    raft_node_id leader;                          /* The leader that this node knows. */
     uint64_t term;
-    uint64_t now_s;                                /* By its wall clock. */
-    size_t leader_changes;                         /* That it has seen lately, */
-    size_t handed_over;                            /* how many of them the leader before had asked for, */
-    char leader_changed_at[CHECKUP_TEXT_SIZE / 2]; /* and when: "15:04:05, 15:06:10". */
-    bool disk_stalled;                             /* Somebody's, lately: its node then hands over unasked. */
+    uint64_t now_s;                                /* By this node's wall clock. */
+    size_t leader_changes;                         /* The recent leader changes that this node has seen. */
+    size_t handed_over;                            /* Those of them that the previous leader requested. */
+    char leader_changed_at[CHECKUP_TEXT_SIZE / 2]; /* Their times, such as "15:04:05, 15:06:10". */
+    bool disk_stalled;      /* A member's disk has stalled recently. Such a leader transfers its leadership by itself. */
     uint64_t leaderless_ms; /* Time since this node lost its leader, or started. Only valid without a leader. */
     raft_node_id outsider;  /* See node_outsider. */
     size_t unstarted_count;
     struct checkup_unstarted unstarted[RAFT_MEMBERS_MAX]; /* These are not in `nodes`. */
     size_t count;
     struct checkup_node nodes[CHECKUP_NODES_MAX];
-    /* By places in `nodes`: whether the first reaches the second, and the reason if not. */
+    /* Indexed by two positions in `nodes`: whether the first node reaches the second, and the reason if not. */
     enum checkup_reach reach[CHECKUP_NODES_MAX][CHECKUP_NODES_MAX];
     char reach_why[CHECKUP_NODES_MAX][CHECKUP_NODES_MAX][64];
     enum peers_failure reach_failure[CHECKUP_NODES_MAX][CHECKUP_NODES_MAX];
     char local_url[PORTS_URL_SIZE]; /* This node's listener for peers, if it is bound to loopback; otherwise empty. */
-    size_t peer_count[2];           /* Of the leader, at the first and at the second time. */
+    size_t peer_count[2];           /* The leader's number of peers, in the first and in the second round. */
     uint64_t peers_term[2];
-    uint64_t leader_last_index; /* At the first time: what came later may be on its way to others. */
+    uint64_t leader_last_index; /* In the first round. Later entries may still be in transit to the followers. */
     struct checkup_peer peers[2][RAFT_MEMBERS_MAX];
 };
 
@@ -304,45 +306,46 @@ struct checkup_findings {
     struct checkup_finding list[CHECKUP_FINDINGS_MAX];
 };
 
-/* The place of a node; NULL: it is not there. */
+/* Returns the node with that ID, or NULL. */
 const struct checkup_node *checkup_find(const struct checkup *checkup, raft_node_id id);
 /* Returns the label of a node, or its ID if the checkup does not have it. */
 struct members_label checkup_label(const struct checkup *checkup, raft_node_id id);
-/* What the leader knew of it at the first (0) or second (1) time; NULL: nothing. */
+/* Returns the leader's view of a member in the first (0) or second (1) round, or NULL. */
 const struct checkup_peer *checkup_find_peer(const struct checkup *checkup, size_t time, raft_node_id id);
-/* Takes what a node said of itself (GET /v1/status) at the first (0) or second (1) time; `clock` has what is ours of it.
- * False: that is no status. */
+/* Records a node's status (GET /v1/status) in the first (0) or second (1) round. `clock` has this node's times for the
+ * request. Returns false if `status` is not a status. */
 bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, const struct cJSON *status,
                          const struct checkup_clock *clock);
 /* Returns what this failure of a request to `url` means. */
 enum checkup_reach checkup_why_not(const char *url, enum peers_failure failure);
-/* Takes what happened to the node that is asked, oldest first. */
+/* Records this node's events, which are ordered oldest first. */
 void checkup_take_events(struct checkup *checkup, const struct event *events, size_t count, uint64_t now_ms);
-/* Takes what happened to another one (GET /raft/v1/events). */
+/* Records another node's events (GET /raft/v1/events). */
 void checkup_take_told_events(struct checkup *checkup, const struct cJSON *told);
-/* Takes whom a node reaches (GET /raft/v1/reach). */
+/* Records which nodes a node can reach (GET /raft/v1/reach). */
 void checkup_take_reach(struct checkup *checkup, size_t place, const struct cJSON *reach);
 
-/* Whether one of them is more than a hint. */
+/* Returns true if a finding is more severe than a hint. */
 bool checkup_is_bad(const struct checkup_findings *findings);
 
 /* -- The parts of checkup_judge (api/routes/doctor/doctor.h) -- */
 
-/* A new one, to be worded; the last one again when there are too many. */
+/* Adds a finding, whose texts the caller fills in. If the list is full, overwrites the last one. */
 struct checkup_finding *checkup_add(struct checkup_findings *findings, const struct finding_kind *kind, raft_node_id node);
-/* Words for one of its texts; cut where they are too many. */
+/* Formats one of a finding's texts, and truncates it if necessary. */
 void checkup_say(char out[CHECKUP_TEXT_SIZE], const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Whether that place is occupied by whom it should be: what a stranger says of itself is nobody's. */
+/* Returns true if the expected node has responded at this URL. The status of any other node must be ignored. */
 bool checkup_is_ours(const struct checkup *checkup, const struct checkup_node *node);
-/* It answers with the data of another cluster: one of both has been left behind (raftd recover, --restore). */
+/* Returns true if the node responds with the data of another cluster. `raftd recover` or --restore has then left one of the
+ * two clusters behind. */
 bool checkup_is_elsewhere(const struct checkup *checkup, const struct checkup_node *node);
-/* The leader has heard it between the two looks, or it leads itself. */
+/* Returns true if the member leads, or the leader has had contact with it between the two rounds. */
 bool checkup_is_heard(const struct checkup *checkup, raft_node_id id);
 /* Returns true if the leader has had no contact with the member for CHECKUP_LOST_MS. */
 bool checkup_may_be_lost(const struct checkup *checkup, raft_node_id id);
-/* It answers, but its data directory is not the one that the configuration counts. */
+/* Returns true if the node responds, but has another data directory than the configuration records. */
 bool checkup_has_lost_disk(const struct checkup *checkup, const struct checkup_node *node);
-/* It answers as the member that it is: not as one that waits, was removed or has lost its disk. */
+/* Returns true if the node responds as a working member: it does not wait, was not removed, and has not lost its disk. */
 bool checkup_takes_part(const struct checkup *checkup, const struct checkup_node *node);
 /* Returns true if the member's process does not run, as far as this node can detect. */
 bool checkup_is_stopped(const struct checkup *checkup, const struct checkup_node *node);
@@ -356,23 +359,23 @@ raft_node_id checkup_find_spare_voter(const struct checkup *checkup);
 const struct checkup_node *checkup_find_blocked_leader(const struct checkup *checkup);
 /* Returns the URL at which the caller of the doctor reaches the node, or its peer URL if that is unknown. */
 const char *checkup_client_url(const struct checkup_node *node);
-/* Where --join of node `id` finds a member, best the leader. */
+/* Returns a member's URL for the --join of node `id`, preferably the leader's. */
 const char *checkup_join_url(const struct checkup *checkup, raft_node_id id);
 struct checkup_voters {
     size_t all;
-    size_t majority; /* So many of them are. */
-    size_t here;     /* Take part. */
-    size_t lost;     /* Answer, and have lost their disks. */
+    size_t majority; /* The size of a majority of `all`. */
+    size_t here;     /* Voters for which checkup_takes_part is true. */
+    size_t lost;     /* Voters that respond, but have lost their disks. */
     size_t elsewhere;
-    size_t refusing;     /* Run, but refuse a token or certificate, or theirs is refused. */
-    size_t without_name; /* Do not answer, because of that. */
+    size_t refusing;     /* Voters that run, but a token or a certificate is rejected in one direction. */
+    size_t without_name; /* Voters that do not respond because their host name is not resolved. */
     size_t without_way;
     bool more_to_come; /* A restored cluster waits for the others of its list. */
 };
 struct checkup_voters checkup_voters(const struct checkup *checkup);
 void checkup_cluster(const struct checkup *checkup, struct checkup_findings *findings);  /* Leader, voters, versions. */
-void checkup_contacts(const struct checkup *checkup, struct checkup_findings *findings); /* Who reaches whom. */
-void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings);    /* Each by itself. */
+void checkup_contacts(const struct checkup *checkup, struct checkup_findings *findings); /* Links between nodes. */
+void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings);    /* Each node by itself. */
 void checkup_removed(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings);
 /* Returns the advice that removes the cause of a node's lost file, or "" if the cause is unknown. */
 const char *checkup_describe_undo(const struct checkup_node *node);

@@ -212,9 +212,9 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
     }
 }
 
-/* A network or a machine that fails for seconds, again and again, looks well most of the time. */
+/* Reports frequent leader changes. A network or a machine that often fails for seconds seems healthy most of the time. */
 static void look_at_changes(const struct checkup *checkup, struct checkup_findings *findings) {
-    /* A leader hands over when somebody asks for it or stops the leader, and unasked if its disk stalls. */
+    /* A leader transfers its leadership on request and when it is stopped, but also by itself if its disk stalls. */
     size_t asked_for = checkup->disk_stalled ? 0 : checkup->handed_over;
     if (checkup->leader_changes - asked_for <= CHECKUP_LEADER_CHANGES) {
         return;
@@ -335,7 +335,8 @@ static void advise_odd_voters(const struct checkup *checkup, struct checkup_find
         "or remove node %s", checkup_label(checkup, spare).text);
 }
 
-/* Their number can be changed only while somebody leads, and is not final before all of a restored cluster are in. */
+/* Checks the number of voters. It can be changed only while there is a leader, and is not final until all nodes of a
+ * restored cluster have joined. */
 static void look_at_voters(const struct checkup *checkup, struct checkup_findings *findings) {
     struct checkup_voters counted = checkup_voters(checkup);
     size_t voters = checkup->leader != 0 && !counted.more_to_come ? counted.all : 0;
@@ -389,7 +390,7 @@ static void look_at_versions(const struct checkup *checkup, struct checkup_findi
     }
 }
 
-/* Members that keep the others from what those know; without them, the upgrade can be finished (docs/upgrade.md). */
+/* Reports members that hold the feature level back. If there are none, the upgrade can be finished (docs/upgrade.md). */
 static void look_at_levels(const struct checkup *checkup, struct checkup_findings *findings) {
     const struct service_command upgrade = service_format_exec(&checkup->service, checkup->self, "raftctl upgrade");
     const struct checkup_node *newest = NULL;

@@ -10,7 +10,7 @@
 
 enum { LIST_SIZE = CHECKUP_TEXT_SIZE / 4 }; /* "node 1, node 2" */
 
-/* Who of the others reaches a node. */
+/* The results of the other nodes' calls to one node. */
 struct view {
     size_t tried;
     size_t reached;
@@ -30,7 +30,7 @@ static struct view view_of(const struct checkup *checkup, size_t to) {
     for (size_t from = 0; from < checkup->count; from++) {
         enum checkup_reach reach = checkup->reach[from][to];
         if (from == to || reach == CHECKUP_NOT_TRIED || checkup_is_elsewhere(checkup, &checkup->nodes[from])) {
-            continue; /* Who is in another cluster tells of the nodes there. */
+            continue; /* A node of another cluster reports on the members of that cluster. */
         }
         view.tried++;
         if (reach == CHECKUP_REACHED) {
@@ -49,7 +49,8 @@ static struct view view_of(const struct checkup *checkup, size_t to) {
     return view;
 }
 
-/* Certainly: who leads since less than a second takes all for heard. */
+/* Like checkup_is_heard, but requires the leader's view in both rounds. In its first second, a leader counts all members as
+ * being in contact. */
 static bool is_heard(const struct checkup *checkup, const struct checkup_node *node) {
     return checkup_find_peer(checkup, 0, node->id) != NULL && checkup_find_peer(checkup, 1, node->id) != NULL &&
            checkup_is_heard(checkup, node->id);
@@ -169,12 +170,12 @@ static void tell_stranger(const struct checkup *checkup, const struct checkup_no
     }
 }
 
-/* Who refuses, or is refused, runs: neither a restart nor its removal mends that. */
+/* Reports a rejected token or certificate. The node runs, so neither a restart nor its removal would help. */
 static void tell_refusal(const struct checkup *checkup, size_t place, const struct view *view,
                          struct checkup_findings *findings) {
     const struct checkup_node *node = &checkup->nodes[place];
     size_t self = (size_t)(checkup_find(checkup, checkup->self) - checkup->nodes);
-    bool told = checkup->reach[self][place] == view->refusal; /* To the node that is asked. */
+    bool told = checkup->reach[self][place] == view->refusal; /* This node's own call was rejected. */
     struct checkup_finding *found = checkup_add(findings, &finding_refused, node->id);
     checkup_say(found->evidence, "%s: %s (asked by %s)", node->url,
                 told ? node->why : checkup->reach_why[view->caller][place], view->refused);
@@ -407,7 +408,7 @@ static void report_move(const struct checkup *checkup, const struct checkup_node
     }
 }
 
-/* It can be reached, and yet the leader has not heard it for long. */
+/* Reports a node that can be reached, but with which the leader has long had no contact. */
 static void look_at_contact(const struct checkup *checkup, const struct checkup_node *node,
                             struct checkup_findings *findings) {
     const struct checkup_peer *peer = checkup_find_peer(checkup, 1, node->id);

@@ -10,7 +10,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* -- Not, or no more, of the cluster -- */
+/* -- Nodes outside the cluster -- */
 
 void checkup_removed(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {
     struct checkup_finding *found = checkup_add(findings, &finding_removed, node->id);
@@ -232,7 +232,7 @@ static void look_at_room(const struct checkup *checkup, const struct checkup_nod
     } else if (node->full && !may_be_gone) {
         struct checkup_finding *found = checkup_add(findings, &finding_disk_full, node->id);
         checkup_say(found->problem, "the disk of node %s has no space for commands", node->label.text);
-        /* With so much it has room whatever the size of the disk, and whether the ballast is there or not. */
+        /* This much is enough for a disk of any size, with or without the ballast. */
         const uint64_t enough = SPACE_BALLAST_BYTES + SPACE_KEPT_BYTES + 2 * SPACE_SLACK_BYTES;
         checkup_say(found->evidence,
                     "%" PRIu64 " MiB are free, %" PRIu64 " MiB are enough; raftd uses %" PRIu64 " MiB there",
@@ -405,9 +405,9 @@ static void check_options(const struct checkup *checkup, const struct checkup_no
 
 /* -- Progress -- */
 
-/* Within a term the log of a follower loses nothing that the leader counts on, and the leader does not ask again for what
- * was acknowledged: it would wait for ever. The leader was asked first, so that no entry on its way looks like one that is
- * gone. */
+/* Returns true if a follower has lost entries that it has acknowledged. That must not happen within a term: the leader does
+ * not send them again, and would wait for ever. The leader's view is from the earlier round, so an entry in transit cannot
+ * be mistaken for a lost one. */
 static bool has_forgotten(const struct checkup *checkup, const struct checkup_node *node) {
     const struct checkup_peer *before = checkup_find_peer(checkup, 0, node->id);
     const struct checkup_peer *after = checkup_find_peer(checkup, 1, node->id);
@@ -463,8 +463,8 @@ static void report_contradiction(const struct checkup *checkup, const struct che
         "save that of the other nodes, too; then choose a state: docs/troubleshooting.md, \"Older copies were put back\"");
 }
 
-/* Behind, and not a bit further after CHECKUP_APART_MS. What is new within that time counts for nothing, and a disk that
- * takes no entries is told of already. */
+/* Reports a member that is behind, and has made no progress in CHECKUP_APART_MS. Entries that were appended in that time do
+ * not count. A disk that accepts no entries has its own finding. */
 static void look_at_progress(const struct checkup *checkup, const struct checkup_node *node,
                              struct checkup_findings *findings) {
     const struct checkup_peer *before = checkup_find_peer(checkup, 0, node->id);
@@ -497,7 +497,7 @@ static void look_at_progress(const struct checkup *checkup, const struct checkup
 void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings) {
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
-        if (node->awaited || !checkup_is_ours(checkup, node)) { /* Why it is awaited, who waits for it says. */
+        if (node->awaited || !checkup_is_ours(checkup, node)) { /* The node that waits for it reports the reason. */
             continue;
         }
         look_at_place(checkup, node, findings);

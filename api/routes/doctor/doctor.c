@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Few, and their order within a severity is kept. */
+/* Sorts the findings by severity. An insertion sort suffices for so few, and is stable. */
 static void worst_first(struct checkup_findings *findings) {
     for (size_t i = 1; i < findings->count; i++) {
         for (size_t j = i; j > 0 && findings->list[j].severity > findings->list[j - 1].severity; j--) {
@@ -50,22 +50,22 @@ void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_f
     }
 }
 
-enum { REACH_TIMEOUT_MS = 2 * API_NODE_REQUEST_TIMEOUT_MS }; /* Whoever is asked asks others first. */
+enum { REACH_TIMEOUT_MS = 2 * API_NODE_REQUEST_TIMEOUT_MS }; /* The member first calls all others. */
 
 #define STATUS "/raft/v1/status"
 #define REACH  "/raft/v1/reach"
 #define EVENTS "/raft/v1/events"
 
-/* One who asked the doctor. */
+/* One request to the doctor. */
 struct visit {
     struct request *request;
     uint64_t begun_ms;
-    size_t time;               /* The first or the second. */
-    struct node_requests *ask; /* Owned; of that time. */
+    size_t time;               /* The round: 0 or 1. */
+    struct node_requests *ask; /* Owned; the requests of that round. */
     struct checkup checkup;
 };
 
-/* -- The answer -- */
+/* -- The response -- */
 
 static void write_steps(const struct checkup_finding *finding, struct json_writer *writer) {
     json_write_optional_text(writer, "summary", finding->summary);
@@ -130,7 +130,7 @@ static void tell(struct visit *visit) {
     finish(visit);
 }
 
-/* -- Asking -- */
+/* -- Requests to the members -- */
 
 static void ask_all(struct visit *visit);
 
@@ -204,7 +204,7 @@ static void undo(struct request *request) {
     finish(request->state);
 }
 
-/* What this node says of itself goes the way of the others'. */
+/* Records this node's status. It goes through JSON, so that the same code reads it as for the other nodes. */
 static void ask_self(struct visit *visit, size_t place) {
     const struct api *api = visit->request->api;
     struct node_status *status = api_read_status(api);
@@ -242,7 +242,7 @@ static void ask_all(struct visit *visit) {
     }
 }
 
-/* -- Whom -- */
+/* -- The list of nodes -- */
 
 static struct checkup_node *include(struct checkup *checkup, const struct api *api, raft_node_id id, const char *url) {
     struct checkup_node *node = &checkup->nodes[checkup->count++];
@@ -302,7 +302,7 @@ static void list(struct checkup *checkup, const struct request *request, const s
     if (members_find(&status->members, status->id) == NULL) {
         include(checkup, api, status->id, api->options.advertise_url);
     }
-    /* A survivor that was recovered has forgotten the others, who may go on without it. */
+    /* A recovered survivor has dropped the other members, which may continue without it. */
     for (size_t i = 0; status->cluster_id[0] != '\0' && i < status->waiting_count; i++) {
         const struct node_waiting *waiting = &status->waiting[i];
         if (checkup->count < CHECKUP_NODES_MAX && checkup_find(checkup, waiting->id) == NULL) {
