@@ -132,7 +132,7 @@ static const char *const cures_of_unreachable[] = {
     [EXCHANGE_NO_AUTHORITY] = "; name its certificate authority with --tls-ca or RAFTCTL_TLS_CA",
 };
 
-/* What the caller of raftctl can do about it; "": the answer says it all. */
+/* Returns advice for the user, to be appended to the error. Returns "" if the error needs none. */
 static const char *cure(const struct raftclient_answer *answer) {
     if (strcmp(answer->code, "unauthorized") == 0) {
         return "; set one that the nodes know with RAFTCTL_TOKEN or --token-file, a file that holds "
@@ -141,7 +141,8 @@ static const char *cure(const struct raftclient_answer *answer) {
     return strcmp(answer->code, "unreachable") == 0 ? cures_of_unreachable[client_problem_of(answer)->distrust] : "";
 }
 
-/* In the words of who typed the command, and knows nothing of clients and headers; NULL: the answer has the right ones. */
+/* Returns the error in terms of the command line, whose user does not deal with clients and headers. Returns NULL if the
+ * response's own text fits. */
 static const char *reword(const struct raftclient_answer *answer) {
     if (strcmp(answer->code, "stopped") == 0) {
         return answer->outcome == RAFTCLIENT_UNKNOWN ? "interrupted" : "interrupted: it will never take effect";

@@ -1,4 +1,5 @@
-/* What the commands of raftctl share: a client of the cluster, and how answers become output and exit codes. */
+/* The parts that all commands of raftctl share: a client of the cluster, and the conversion of responses to output and exit
+ * codes. */
 #ifndef RAFTCTL_CTL_H
 #define RAFTCTL_CTL_H
 
@@ -15,20 +16,21 @@ struct ctl {
     struct raftclient *client;
     char *endpoints; /* Owned. Those of the options, each with a scheme. */
     char token[CTL_TOKEN_FILE_MAX];
-    char nodes[RAFTCLIENT_NODES_MAX * (RAFTCLIENT_URL_MAX + 1)]; /* Of ctl_keep_nodes; "": the endpoints. */
-    bool changed; /* The cluster: it was done, whatever becomes of the output. */
+    char nodes[RAFTCLIENT_NODES_MAX * (RAFTCLIENT_URL_MAX + 1)]; /* Set by ctl_keep_nodes; "": the endpoints are used. */
+    bool changed; /* The command has changed the cluster, even if its output cannot be written. */
 };
 
-/* False with a line on standard error: the token or the endpoints cannot be used. */
+/* Returns false, and prints the reason on standard error, if the token or the endpoints cannot be used. */
 bool ctl_open(struct ctl *ctl, const struct options *options);
 void ctl_close(struct ctl *ctl);
 
-/* Another client like the one that ctl has. NULL as raftclient_create. */
+/* Creates another client with the same settings. Returns NULL if raftclient_create does. */
 struct raftclient *ctl_client(const struct ctl *ctl);
-/* Later clients begin with all nodes that ctl's own knows now: the endpoints may be gone before their first call. */
+/* Makes later clients start with all nodes that `ctl->client` knows now. The endpoints may be gone before their first
+ * call. */
 void ctl_keep_nodes(struct ctl *ctl);
 
-/* CTL_DONE when the answer is, else says on standard error what is wrong and answers with the exit code for that. */
+/* Returns CTL_DONE for a successful response. Otherwise prints the error on standard error, and returns its exit code. */
 int ctl_judge(const struct raftclient_answer *answer);
 
 /* Prints "raftctl: " and the message as one line on standard error. Returns `code`. */
@@ -36,17 +38,19 @@ __attribute__((format(printf, 2, 3))) int ctl_error(int code, const char *format
 #define ctl_wrong(...) ctl_error(CTL_WRONG_OPTION, __VA_ARGS__)
 #define ctl_fail(...)  ctl_error(CTL_FAILED, __VA_ARGS__)
 
-/* One line on standard error: a command or a query ("command") is not JSON from that byte on; answers CTL_FAILED. */
+/* Reports on standard error that a text stops being JSON at `offset`. `what` names the text, such as "command". Returns
+ * CTL_FAILED. */
 int ctl_bad_json(const char *what, size_t offset, const char *hint);
-/* The hint for JSON that was typed in a shell. */
+/* Returns the hint for invalid JSON that was typed in a shell. */
 const char *ctl_hint(const char *typed, size_t offset);
-/* The hint for what was typed. */
+/* The hint about quoting in a shell. */
 #define CTL_QUOTES "; in a shell, put JSON in single quotes, and strings inside it in double quotes: '\"hello\"'"
 
-/* JSON, or words, as one line on standard output, at once; false when nobody reads any more. */
+/* Writes JSON or text as one line to standard output, and flushes it. Returns false if the output has no reader any
+ * more. */
 bool ctl_line(const char *bytes, size_t size);
 
-/* A plain GET, judged; the body is in the client's answer. */
+/* Sends a GET, and returns the exit code of ctl_judge. `*out_answer` belongs to the client, and has the body. */
 int ctl_get(const struct ctl *ctl, const char *path, const struct raftclient_answer **out_answer);
 /* Prints a response: as it is with --output json, and otherwise by `print`. If that returns false, reports an error
  * that ends with `complaint`. Returns an exit code. */
@@ -88,7 +92,7 @@ int lock_run(struct ctl *ctl);
 /* Prints a response of /v1/cluster as a table. Returns false if it is invalid. */
 bool status_print(const struct raftclient_answer *answer);
 
-/* A part of snapshot_run: looks at the file of a backup, asks no node. */
+/* Checks a backup file for snapshot_run, without contacting a node. */
 int snapshot_verify(struct ctl *ctl, const char *path);
 
 #endif

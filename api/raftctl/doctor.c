@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Each dead node costs the one that is asked some seconds. */
+/* Each dead member delays the doctor's response by some seconds. */
 enum { ASK_MS = 10000, STATUS_MS = 1000 };
 
 static long parse_port(const char *url) {
@@ -36,7 +36,7 @@ int doctor_run(struct ctl *ctl) {
     const char *url, *second;
     uint64_t id;
     bool healthy = false;
-    /* Who names one node wants to know what the cluster looks like from there, not from the leader. */
+    /* With one endpoint, the user wants that node's view of the cluster, not the leader's. */
     if (raftclient_node(ctl->client, 0, &url, &id) && !raftclient_node(ctl->client, 1, &second, &id)) {
         request.node_url = url;
     }

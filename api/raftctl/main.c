@@ -53,7 +53,7 @@ int main(int argc, char **argv) {
     standard_streams_fill();
     end_by_signal_as_first_process();
     signal(SIGPIPE, SIG_IGN);
-    signal(SIGCHLD, SIG_DFL); /* Who was started to ignore it would never hear that a command has ended. */
+    signal(SIGCHLD, SIG_DFL); /* If the parent had it ignored, the exit of a child process would go unnoticed. */
     switch (options_read((const char *const *)argv + 1, (const char *const *)environ, &options, message, sizeof message)) {
     case OPTIONS_HELP:
         options_print_help(stdout, options.command, options.is_brief_help);

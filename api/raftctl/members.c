@@ -1,4 +1,4 @@
-/* Who is a member, and which of them leads. */
+/* The commands that list and change the members, and that transfer the leadership. */
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/interrupt.h"
 #include "api/raftctl/table.h"
@@ -144,7 +144,7 @@ static int send_change(struct ctl *ctl, const char *method, const char *path, co
     return code;
 }
 
-/* `state`: what the node was already when there is nothing to change. */
+/* `state` completes the message for a node that needs no change. */
 static int change(struct ctl *ctl, const char *method, const char *path, const char *body, const char *state) {
     const struct raftclient_answer *answer;
     int code = send_change(ctl, method, path, body, true, &answer);
@@ -201,7 +201,7 @@ int members_run(struct ctl *ctl) {
                     : change(ctl, "DELETE", path, NULL, "is not a member");
 }
 
-/* -- Which of them leads -- */
+/* -- Leadership -- */
 
 static int show_leader(const struct ctl *ctl, const struct raftclient_answer *answer) {
     cJSON *object = ctl->options->json ? NULL : response_json_parse(answer->body, answer->body_size);

@@ -28,7 +28,8 @@ bool propose_print_result(const struct ctl *ctl, const struct raftclient_answer 
                                   : ctl_line("(the result was too large to be remembered)", 43);
 }
 
-/* Whoever was not told may propose it again, and must not take it for refused. */
+/* Prints the result. If that fails, the exit code is CTL_UNKNOWN: the user may propose the command again, and must not
+ * assume that it was rejected. */
 static int show_done(const struct ctl *ctl, const struct raftclient_answer *answer, propose_printer print) {
     return print(ctl, answer) ? CTL_DONE : ctl_error(CTL_UNKNOWN, "it was done, but its result could not be written");
 }
@@ -54,7 +55,7 @@ int propose_one(struct ctl *ctl, const char *command, propose_printer print) {
     return code;
 }
 
-/* In the session, or under the key that was given with the line's number behind it. */
+/* Proposes a line in the session, or with the given idempotency key followed by the line's number. */
 static const struct raftclient_answer *propose_line(struct ctl *ctl, uint64_t number, const char *line, size_t size) {
     char key[LINE_KEY_SIZE];
     if (ctl->options->key == NULL) {
@@ -64,7 +65,7 @@ static const struct raftclient_answer *propose_line(struct ctl *ctl, uint64_t nu
     return raftclient_propose_keyed(ctl->client, key, line, size);
 }
 
-/* One of many: an exit code. What is told of it has a line of its own. */
+/* Proposes one line of a file, and returns an exit code. Ends the progress display first if it prints an error. */
 static int do_line(struct ctl *ctl, const struct lines *lines, const char *line, size_t size, struct progress *progress) {
     struct json_span command;
     size_t offset;
@@ -93,7 +94,7 @@ static void suggest_import(const struct lines *lines, const char *line, size_t s
     }
 }
 
-/* Many, in order; the first that fails ends it. */
+/* Proposes the lines of a file in order, and stops at the first failure. */
 static int propose_lines(struct ctl *ctl, const char *path) {
     struct lines lines;
     if (!lines_open(&lines, path)) {
@@ -106,7 +107,7 @@ static int propose_lines(struct ctl *ctl, const char *path) {
     int code = CTL_DONE;
     progress_begin(&progress, "proposing");
     if (isatty(STDOUT_FILENO)) {
-        progress.file = NULL; /* The results are told there. */
+        progress.file = NULL; /* The results are printed on the same terminal. */
     }
     while (code == CTL_DONE && lines_next(&lines, &line, &size)) {
         if (done == 0) {

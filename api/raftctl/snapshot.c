@@ -1,5 +1,5 @@
-/* A backup has its name when all of it is on the disk: it is written under a temporary one beside it, synced, renamed, and
- * the folder synced. */
+/* A backup gets its name only when all of it is on disk: it is written under a temporary name in the same directory, synced
+ * and renamed, and then the directory is synced. */
 #include "api/client/backup_source.h"
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/interrupt.h"
@@ -65,7 +65,7 @@ static int download(struct ctl *ctl, raftclient_sink sink_to, struct save *save)
     const struct raftclient_request request = {.size = sizeof request,
                                                .method = "GET",
                                                .path = "/v1/snapshot",
-                                               .attempt_ms = OPTIONS_TIMEOUT_MAX_MS, /* To take one may take long. */
+                                               .attempt_ms = OPTIONS_TIMEOUT_MAX_MS, /* Taking a snapshot may be slow. */
                                                .sink = sink_to,
                                                .sink_context = save};
     uint32_t timeout_ms = ctl->options->timeout_ms != 0 ? ctl->options->timeout_ms : SAVE_TIMEOUT_MS;
@@ -111,7 +111,7 @@ static int extract_database(struct save *save, const char *path) {
     return error != NULL ? CTL_FAILED : CTL_DONE;
 }
 
-/* The bytes came; now they get their name. */
+/* Gives the downloaded file its final name. */
 static int finish(struct save *save, const char *path) {
     if (save->error == 0 && save->total != 0 && save->written != save->total) {
         return ctl_fail("%" PRIu64 " of %" PRIu64 " bytes arrived", save->written, save->total);
@@ -152,7 +152,7 @@ static void warn_if_stale(const struct backup_source *source) {
     }
 }
 
-/* What is written stays written: a second attempt would begin in the middle of the first. */
+/* The output cannot be taken back, so a second attempt would begin in the middle of the first. */
 static bool pass_on(void *context, const char *bytes, size_t size, uint64_t total) {
     struct save *save = context;
     if (bytes != NULL) {
@@ -198,7 +198,7 @@ static bool is_link_to_output(const char *path, const struct stat *target) {
 static int save_to(struct ctl *ctl, const char *path, bool is_export) {
     struct save save = {.file = -1};
     struct stat there;
-    bool exists = stat(path, &there) == 0; /* Looked at before all is downloaded. */
+    bool exists = stat(path, &there) == 0; /* Checked first, so that a wrong path costs no download. */
     if (exists && S_ISDIR(there.st_mode)) {
         return ctl_fail("%s is a folder; name a file in it", path);
     }

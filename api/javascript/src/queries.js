@@ -98,7 +98,7 @@ async function* followResult(transport, query, seen, leftMs, signal) {
     missed = { index, term, result: decode(encode(result)) }; // Each caller may modify its result.
     streaming.abort();
   }
-  if (leadMs >= LAST_READ_LEAD_MIN_MS) readLast().catch(() => {}); // The stream stays open meanwhile, and reports any persistent error.
+  if (leadMs >= LAST_READ_LEAD_MIN_MS) readLast().catch(() => {}); // The stream stays open during the read, and reports any persistent error.
 
   try {
     for await (seen of new Stream(transport, makeQueryTopic(query), { timeoutMs: Infinity, signal: streaming.signal })) yield seen;

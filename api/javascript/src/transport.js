@@ -210,7 +210,7 @@ export class Transport {
     const attempt = new Scope(signal);
     const restartTimer = () => attempt.abortAfter(retry.hangUpMs);
     retry.beginAttempt();
-    // A slow query and a dead node look alike. So the first attempt that is overdue stays open, and the hedge does the retries.
+    // A slow query cannot be distinguished from a dead node. So the first overdue attempt stays open, and the hedge does the retries.
     const isExtended = call.isQuery && !call.isOverdue && retry.extendedMs > retry.attemptMs;
     const onOverdue = () => {
       call.isOverdue = true;
