@@ -19,21 +19,21 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Where the lines go: the writing thread's, but for the numbers. */
+/* The destination of the lines. Only the writing thread uses it, except for the atomic members. */
 struct file {
     char *path; /* Owned; NULL: standard output. */
     int descriptor;
     _Atomic uint64_t failures;
-    atomic_int failure; /* The errno of the last one; 0: too many lines waited. */
+    atomic_int failure; /* The errno of the last failure; 0: too many lines were queued. */
 };
 
 struct audit {
     struct line_writer *writer;
     struct file *file; /* Lives as long as the writer is open. */
     uint64_t node_id;
-    uint64_t second; /* In which refusals are counted. */
+    uint64_t second; /* The second for which `refusals` counts rejections. */
     uint32_t refusals;
-    uint64_t left_out; /* Not told yet. */
+    uint64_t left_out; /* Omitted rejections that have not been reported yet. */
     uint64_t failures_told;
     struct log_repeats losses;
     struct json_writer chunk; /* Lines of audit_write that wait for audit_flush. */
@@ -41,7 +41,7 @@ struct audit {
 
 /* -- The file, on the thread that writes -- */
 
-/* A named pipe without a reader would be waited for, by a node that starts as well. */
+/* Does not block on a named pipe without a reader, which would also hang a starting node. */
 static int open_file(const char *path) {
     return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
 }
@@ -62,7 +62,7 @@ static void reopen(struct file *file) {
     int descriptor = open_file(file->path);
     if (descriptor < 0) {
         note_failure(file, errno, 1);
-        return; /* What is open still takes lines. */
+        return; /* The open file still accepts lines. */
     }
     close(file->descriptor);
     file->descriptor = descriptor;
@@ -76,7 +76,7 @@ static uint64_t count_lines(const char *text, size_t size) {
     return count;
 }
 
-/* Nothing to write: a look at whether the file was moved. */
+/* Writes a line. For an empty one, only checks whether the file was moved. */
 static bool write_line(void *context, const char *line, size_t size) {
     struct file *file = context;
     if (size == 0) {
@@ -86,7 +86,7 @@ static bool write_line(void *context, const char *line, size_t size) {
     } else if (!line_writer_write_blocking(file->descriptor, line, size)) {
         note_failure(file, errno, count_lines(line, size));
     }
-    return true; /* What is lost is counted here, and told by audit_refresh. */
+    return true; /* Lost lines are counted here, and audit_refresh logs them. */
 }
 
 static bool tell_nobody(void *context, uint64_t count) {
@@ -172,7 +172,7 @@ static void end(struct audit *audit, struct json_writer *line) {
     queue_lines(audit, line);
 }
 
-/* What came from outside, as plain ASCII. */
+/* Copies a client's target up to its query, as printable ASCII. */
 static void copy_target(const char *target, char out_text[AUDIT_TEXT_MAX]) {
     size_t size = 0;
     for (; size < AUDIT_TEXT_MAX - 1 && target[size] != '\0' && target[size] != '?'; size++) {
@@ -185,7 +185,7 @@ static bool is_refusal(unsigned status) {
     return status == 401 || status == 403 || status == 421;
 }
 
-/* True: too many in this second, only counted. */
+/* Returns true if this second has had too many rejections, so that this one is only counted. */
 static bool leave_out(struct audit *audit, unsigned status, uint64_t now_ms) {
     if (!is_refusal(status)) {
         return false;
@@ -283,13 +283,13 @@ void audit_refreshed(struct audit *audit, const char *event, enum refreshed refr
     end(audit, &line);
 }
 
-/* -- Now and then -- */
+/* -- Periodic work -- */
 
 void audit_refresh(struct audit *audit, uint64_t now_ms, const struct diagnostics *diagnostics) {
     if (audit == NULL) {
         return;
     }
-    line_writer_put(audit->writer, NULL, 0); /* A look at the file. */
+    line_writer_put(audit->writer, NULL, 0); /* Makes the thread check whether the file was moved. */
     if (audit->left_out > 0 && audit->second != now_ms / 1000) {
         struct json_writer line = {0};
         begin(audit, &line, "left_out");

@@ -97,7 +97,7 @@ static const char *tls_copies_path(const struct tls_copies *copies, size_t at, c
 
 /* -- Reading -- */
 
-/* The number after raftd://node/ in one of the certificate's names; 0: none, or several. */
+/* Returns the number after raftd://node/ in the certificate's names, or 0 if there is none or several. */
 uint64_t tls_node(gnutls_x509_crt_t certificate) {
     static const char prefix[] = "raftd://node/";
     uint64_t id = 0;
@@ -156,7 +156,7 @@ static bool take_chain(struct identity *identity, const gnutls_datum_t *pem, con
     if (error < 0) {
         return fail(out_message, "%s holds no certificate that can be used: %s", path, explain_import(error));
     }
-    identity->expires_s = INT64_MAX; /* The chain holds as long as all of it. */
+    identity->expires_s = INT64_MAX; /* The chain expires with the first of its certificates. */
     identity->node_id = tls_node(list[0]);
     bool good = count <= TLS_CHAIN_MAX || fail(out_message, "%s holds more than %d certificates", path, TLS_CHAIN_MAX);
     for (unsigned i = 0; i < count && good; i++) {
@@ -210,8 +210,8 @@ static bool take_key(struct identity *identity, const gnutls_datum_t *pem, const
                 files->certificate);
 }
 
-/* When the authority that issued the end of the chain expires. While it is renewed there are two of that name: the one that
- * stays longer counts. INT64_MAX: it is not there. */
+/* Returns when the authority that issued the end of the chain expires, or INT64_MAX if it is not in the file. During a
+ * renewal, two authorities have that name, and the later expiry counts. */
 static int64_t authority_expires_s(const struct identity *identity) {
     gnutls_x509_crt_t last = NULL;
     gnutls_x509_crt_t *list = identity->authorities;
@@ -253,7 +253,8 @@ static bool read_crls(struct identity *identity, const gnutls_datum_t *bytes, co
     return error >= 0 || fail(out_message, "%s holds no list of revoked certificates: %s", path, gnutls_strerror(error));
 }
 
-/* With another node's certificate it would look healthy and call nobody: the others refuse what it says. */
+/* Checks that the certificate names this node. With another node's certificate, this one would seem healthy, but the others
+ * would reject all its requests. */
 static bool names_owner(const struct identity *identity, const struct tls *tls, struct tls_message *out_message) {
     uint64_t id = tls->owner.id;
     const char *path = tls->files.certificate;
@@ -395,7 +396,7 @@ static enum refreshed read_again(struct tls *tls, uint64_t now_ms, const struct 
 
 static void warn_of_end(struct tls *tls, int64_t wall_s, const struct diagnostics *diagnostics) {
     int64_t left_s = tls->identity->expires_s - wall_s;
-    bool only_now = left_s < 0 && tls->warned_s <= tls->identity->expires_s; /* What was said is true no more. */
+    bool only_now = left_s < 0 && tls->warned_s <= tls->identity->expires_s; /* It has expired since the last warning. */
     bool lately = tls->warned_s != 0 && wall_s < tls->warned_s + DAY_S;
     if (left_s >= (int64_t)TLS_WARN_DAYS * DAY_S || (lately && !only_now)) {
         return;
@@ -423,7 +424,7 @@ enum refreshed tls_refresh(struct tls *tls, uint64_t now_ms, int64_t wall_s, con
     enum refreshed refreshed = read_again(tls, now_ms, diagnostics);
     struct identity *newest = tls->identity;
     if (newest->next != NULL && now_ms >= newest->next->replaced_ms + TLS_RETIRED_MS) {
-        identity_free(newest->next); /* It, and all before it. */
+        identity_free(newest->next); /* Also frees all older identities. */
         newest->next = NULL;
     }
     warn_of_end(tls, wall_s, diagnostics);
@@ -525,7 +526,7 @@ int tls_retrieve(gnutls_session_t session, const struct gnutls_cert_retr_st *inf
     *out_ocsp = NULL;
     *out_ocsp_count = 0;
     *out_key = tls->identity->key;
-    *out_flags = 0; /* All of it stays ours. */
+    *out_flags = 0; /* GnuTLS must not free the certificates or the key. */
     return 0;
 }
 

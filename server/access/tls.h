@@ -1,13 +1,13 @@
 /* TLS: this node's certificate, its key, and its trusted authority (docs/access.md; --tls-cert, --tls-key, --tls-ca).
  *
- * Clients check this node's certificate. Another node shows one of its own, issued by --tls-ca, that names it with the URI
- * raftd://node/<id>; without --tls-ca no certificate is asked for, and nodes check each other's as clients do, by what
- * the system trusts. TLS 1.2 and later only.
+ * Clients verify this node's certificate. Another node presents its own, which --tls-ca has issued and which names it with
+ * the URI raftd://node/<id>. Without --tls-ca, no client certificate is requested, and nodes verify each other as clients
+ * do, with the system's authorities. Only TLS 1.2 and later are accepted.
  *
- * All three files are read again when one of them changes. Handshakes from then on use what they say; if it makes no
- * sense together (a key without its certificate, while only one of them is new) or is another node's, what was before goes
- * on. A connection that was good when it began stays good for TLS_CHECKED_MS, so that an authority can be replaced without
- * a failed request: both in the file, new certificates, the new one alone.
+ * All three files are reloaded when one of them changes, and later handshakes use the new contents. The old contents stay
+ * in use if the files do not match (such as a new key with the old certificate), or belong to another node. A connection
+ * that was valid when it began stays valid for TLS_CHECKED_MS. So an authority can be replaced without a failed request:
+ * put both authorities into the file, replace the certificates, and then remove the old authority.
  *
  * Threads: one. */
 #ifndef RAFTD_TLS_H
@@ -29,8 +29,8 @@
 enum {
     TLS_CHECKED_MS = 120000,   /* A peer's certificate is checked again after this. */
     TLS_CONNECTION_MS = 60000, /* Nodes use a connection no longer than this. */
-    TLS_RETIRED_MS = 60000,    /* What was replaced is kept for handshakes that began with it. */
-    TLS_WARN_DAYS = 30,        /* Before the certificate expires, reported once a day. */
+    TLS_RETIRED_MS = 60000,    /* Replaced certificates are kept this long, for handshakes in progress. */
+    TLS_WARN_DAYS = 30,        /* A daily warning begins so many days before the certificate expires. */
     TLS_CHAIN_MAX = 16,        /* Certificates in --tls-cert. */
     TLS_MESSAGE_SIZE = 512,
     TLS_REMIND_MS = 60000
@@ -54,7 +54,7 @@ struct tls_message {
     char text[TLS_MESSAGE_SIZE];
 };
 
-/* Where the files are; borrowed for the life of what is opened with them. */
+/* The paths of the files. They must outlive the `struct tls` that is opened with them. */
 struct tls_files {
     const char *certificate;  /* The node's own first, then those up to the authority. PEM. */
     const char *key;          /* PEM, not encrypted. */
@@ -64,10 +64,10 @@ struct tls_files {
     const struct tls *source; /* Set by tls_files: has the policy and the revoked certificates for requests. */
 };
 
-/* Whom the certificate must name where there is an authority. */
+/* The node that the certificate must name if there is an authority. */
 struct tls_owner {
     uint64_t id;
-    bool alone; /* No other node is known: it may name nobody. */
+    bool alone; /* No other node is known, so the certificate need not name one. */
 };
 
 #define TLS_EXPLICIT_CURVE                                                                                                 \
@@ -83,30 +83,30 @@ struct tls_handshake {
     char host[INET6_ADDRSTRLEN]; /* The client's address, if `tls` has a policy. */
 };
 
-/* NULL with a sentence that names the file in `out_message`. */
+/* Returns NULL on an error, and sets `out_message` to a sentence that names the file. */
 struct tls *tls_open(const struct tls_files *files, const struct tls_owner *owner, struct tls_message *out_message);
 /* NULL is a no-op. */
 void tls_close(struct tls *tls);
 
-/* Copies in memory of the files that count now, for whoever must not wait for a disk. */
+/* Returns in-memory copies of the files in use, for callers that must not wait for a disk. */
 const struct tls_files *tls_files(const struct tls *tls);
 
-/* Looks at the files, which may be left to a thread; borrowed. */
+/* Returns the watch of the files, which another thread may poll. It is borrowed. */
 struct file_watch *tls_watch(struct tls *tls);
 
-/* Takes the files as they are now if one has changed, and warns of an end that is near. `now_ms` is monotonic, `wall_s` is
- * the time of day in seconds since 1970, by which certificates expire. */
+/* Reloads the files if one has changed, and warns if the certificate expires soon. `now_ms` is monotonic. `wall_s` is the
+ * time of day in seconds since 1970, by which certificates expire. */
 enum refreshed tls_refresh(struct tls *tls, uint64_t now_ms, int64_t wall_s, const struct diagnostics *diagnostics);
 
 /* --tls-optional, while a running cluster changes to TLS: connections without it are served, too. */
 void tls_make_optional(struct tls *tls);
-/* False for NULL. */
+/* Returns false for NULL. */
 bool tls_is_optional(const struct tls *tls);
-/* A connection without TLS was accepted from there. */
+/* Records that a connection without TLS was accepted from `address`. */
 void tls_count_plain(struct tls *tls, const struct sockaddr_storage *address, socklen_t size);
-/* So many were. */
+/* Returns the number of connections without TLS. */
 uint64_t tls_plain(const struct tls *tls);
-/* Reports them, once in TLS_REMIND_MS. `now_ms` is monotonic. */
+/* Logs the connections without TLS, at most once in TLS_REMIND_MS. `now_ms` is monotonic. */
 void tls_remind(struct tls *tls, uint64_t now_ms, const struct diagnostics *diagnostics);
 
 /* Sets the rules for handshakes (tls_policy.h). `policy` is borrowed. */
@@ -117,7 +117,7 @@ bool tls_has_rsa_key(const struct tls *tls);
 /* Returns an estimate of the time that a fast CPU needs for one signature with the key. */
 uint64_t tls_signature_us(const struct tls *tls);
 
-/* When the certificate expires, or the first of those that vouch for it, in seconds since 1970. */
+/* Returns the earliest expiry of the certificate and its issuers, in seconds since 1970. */
 int64_t tls_expires_s(const struct tls *tls);
 
 /* Returns the client's certificate, which the caller frees, or NULL if there is no readable one. Sets `out_why` to NULL if
@@ -132,7 +132,7 @@ unsigned tls_verify_by_host(const struct tls *tls, const gnutls_x509_crt_t *chai
 /* Returns the reason for such flags, a literal, or NULL if there is none besides an unknown issuer or a wrong purpose. */
 const char *tls_explain_status(unsigned status);
 
-/* Which node a certificate names; 0: none. */
+/* Returns the ID of the node that a certificate names, or 0. */
 uint64_t tls_node(gnutls_x509_crt_t certificate);
 
 /* Makes tls_retrieve present the certificate of `handshake->tls` in a server's session. `handshake` is borrowed. */

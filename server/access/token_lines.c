@@ -346,7 +346,8 @@ static bool holds_token(struct json_span word, const struct token_list *secrets)
 
 /* Overwrites each word of the name that is a token of the file, or stands where a token is due. Any random word does so
  * after a role, or if `token` is not random itself. A generated word also does once a role or a note has begun. Elsewhere
- * such a word is kept, because device IDs have the same form. Returns true if a word was masked or looks generated. */
+ * such a word is kept, because device IDs have the same form. Returns true if a word was masked or has the form of a
+ * generated token. */
 static bool mask_secrets(char *name, struct json_span token, const struct token_list *secrets) {
     const bool lacks_token = !token_slips_is_random(token.data, token.size);
     bool follows_role = token_slips_ends_in_role(token.data, token.size);

@@ -11,13 +11,13 @@
 #include <sys/random.h>
 #include <time.h>
 
-/* Sessions are named by indexes. What the old cluster logged after the backup is lost, but clients go on with the sessions
- * that they opened there: the new one must give those names to nobody else. */
+/* A session's ID is a log index. The old cluster's entries after the backup are lost, but clients still use the sessions
+ * that they opened there. So the new cluster skips indexes, to give those IDs to no other client. */
 enum { LOST_ENTRIES_MAX = 1000000000, ENTRIES_PER_S = 100, SINCE_S = 1767225600 /* 2026, to save digits. */ };
 
-/* So do clients of a cluster that began with the same backup before: each begins further behind it. A busy one may have
- * come that far, but its sessions will hardly have the very numbers of new ones; whoever must be sure says whose they are
- * (Raft-Cluster). */
+/* Returns the number of indexes to skip. It grows with time, because an earlier cluster may have been restored from the
+ * same backup, and its clients keep their sessions too. A busy cluster may have reached the new indexes, but its sessions
+ * are unlikely to have exactly the IDs of new ones. A client that must be certain names its cluster in Raft-Cluster. */
 static raft_index lost_entries(void) {
     const time_t now_s = time(NULL);
     return LOST_ENTRIES_MAX + (now_s > SINCE_S ? (raft_index)(now_s - SINCE_S) * ENTRIES_PER_S : 0);
@@ -39,7 +39,7 @@ static void copy_section(struct snapshot_file *from, enum snapshot_section secti
     size_t size;
     while ((size = snapshot_file_read(from, section, bytes, sizeof bytes)) > 0) {
         if (!snapshot_file_write(to, section, bytes, size)) {
-            return; /* snapshot_file_finish says how it failed. */
+            return; /* snapshot_file_finish reports the error. */
         }
     }
 }

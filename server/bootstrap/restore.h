@@ -1,26 +1,28 @@
-/* `--restore FILE`: a new cluster that begins with the state of a backup (what GET /v1/snapshot gives,
+/* `--restore FILE`: creates a new cluster with the state of a backup (from GET /v1/snapshot; see
  * storage/snapshot/README.md).
  *
- * Model. Before anything else runs, a blank data directory is made that of a formed cluster of one: a new cluster id, the
- * backup's state and exactly-once table as the snapshot that counts, the log empty after it, this node its only voter, in
- * the backup's term. Indexes go on far behind the backup's end, and the further the later it is restored: a watcher
- * never sees one go back, no session gets the name of one that was opened in the old cluster after the backup, and hardly
- * one that of another cluster that began with it. Sessions and keys are remembered, and cluster time goes on. All of it is
- * one storage_write: whatever is killed, the directory is blank or restored.
+ * Model. Before anything else runs, a blank data directory becomes that of a formed cluster of one node. It gets a new
+ * cluster ID, the backup's state and exactly-once table as its snapshot, and an empty log after that. This node is the only
+ * voter, in the backup's term. Indexes continue far beyond the backup's last one, and the later the restore, the further.
+ * So a watcher never sees an index go back, and no session gets the ID of one that the old cluster opened after the backup.
+ * A collision with another cluster that was restored from the same backup is unlikely. Sessions and idempotency keys are
+ * kept, and cluster time continues. All this is one storage_write, so after a crash the directory is either blank or
+ * restored.
  *
- * The other nodes of --cluster are blank. They learn from this one's answers that it takes them in
- * (server/node/membership/admission.h), ask to join and get state and log as any new member does, one configuration
- * after the other (ch. 4). A file in the directory keeps in mind that this is not done yet
- * (server/bootstrap/marks.h). Safety is that of a cluster that grows: a node that lacks the backup's state votes
- * in no configuration before it has it (§4.2.1), since nobody else founded anything.
+ * The other nodes of --cluster are blank. This node's responses show them that it admits them
+ * (server/node/membership/admission.h). They request to join, and get state and log like any new member, one configuration
+ * after the other (ch. 4). A file in the directory records that this is unfinished (server/bootstrap/marks.h). It is as
+ * safe as any cluster that grows: no other node has founded a cluster, so a node votes in no configuration before it has
+ * the backup's state (§4.2.1).
  *
- * A directory that is not blank makes --restore and --join both mean nothing, so that they may stay. A blank directory
- * cannot do both. A blank one may be that of a member that lost its disk,
- * started with the command that once founded its cluster: what the others hold is newer than the backup. So the listed
- * nodes are asked first (server/bootstrap/cluster_probe.h), and when one of them belongs to a cluster, this node goes on
- * as a blank one of the list does without the option. So all nodes may be started with it: the one with the smallest id
- * founds the cluster, and the others, which wait for longer, are taken in. If several found one, the running nodes
- * resolve that (admission.h). Threads: before any other is started. */
+ * If the directory is not blank, --restore and --join are both ignored, so they may stay on the command line. A blank
+ * directory cannot do both. It may belong to a member that has lost its disk, and was started with the command that once
+ * founded its cluster. The other members then have newer data than the backup. So the listed nodes are probed first
+ * (server/bootstrap/cluster_probe.h). If one of them belongs to a cluster, this node continues like a blank node of the
+ * list without the option. All nodes may therefore be started with it: the one with the smallest ID founds the cluster, and
+ * the others wait longer and are admitted. If several found one, the running nodes resolve that (admission.h).
+ *
+ * Threads: runs before any other thread is started. */
 #ifndef RAFTD_RESTORE_H
 #define RAFTD_RESTORE_H
 
@@ -46,11 +48,11 @@ struct restore_request {
     const char *file; /* NULL if there is nothing to restore. */
     bool takes_over;  /* `file` is the data directory (server/bootstrap/takeover.h). */
     const struct machine *machine;
-    const struct members *cluster; /* --cluster; of a node alone itself. */
+    const struct members *cluster; /* The --cluster list; for a single node, only itself. */
     raft_node_id id;
     bool joins;                  /* --join or --replace are given, too. */
-    const struct tls_files *tls; /* For asking the others; NULL: http. */
-    const char *token;           /* The same; NULL: none. */
+    const struct tls_files *tls; /* For probing the other nodes; NULL: http. */
+    const char *token;           /* For probing the other nodes; NULL: none. */
     bool requires_tokens;        /* The node serves no client without a token. */
     bool supports_users;         /* options_support_users */
     const char
@@ -62,10 +64,10 @@ struct restore_request {
 
 enum restore_end {
     RESTORE_WELL,      /* The node begins with the backup. */
-    RESTORE_LEFT,      /* It begins with what there is: its own data, or nothing, as others have a cluster. */
-    RESTORE_CUT_SHORT, /* The process has been told to end meanwhile. */
-    RESTORE_NO_FILE,   /* Nothing can be read there, or nothing stays there: the option is wrong. */
-    RESTORE_FAILED     /* It is no backup that this node can begin with, or the disk failed. */
+    RESTORE_LEFT,      /* The node begins with its own data, or blank because the others have a cluster. */
+    RESTORE_CUT_SHORT, /* The process was signalled to stop during the restore. */
+    RESTORE_NO_FILE,   /* The options are wrong: the file is unreadable or misplaced, or they conflict. */
+    RESTORE_FAILED     /* This node cannot begin with that file, or the disk has failed. */
 };
 
 /* Runs before the store is opened. Takes over or rejects a data directory of etcd. If raftd has never used `directory`,
@@ -85,7 +87,8 @@ size_t restore_read_members(const struct etcd_import *import, struct members *ou
 /* Returns true if the store has no cluster, no log and no snapshot. */
 bool restore_is_blank(const struct storage_state *state);
 
-/* Unless it is RESTORE_WELL the store is as it was; after the last two `out_message` has the error in one line. */
+/* Restores the backup. Unless it returns RESTORE_WELL, the store is unchanged. For RESTORE_NO_FILE and RESTORE_FAILED,
+ * `out_message` has the error in one line. */
 enum restore_end restore_begin(const struct restore_request *request, struct storage *storage,
                                const struct diagnostics *diagnostics, struct storage_message *out_message);
 
