@@ -51,7 +51,7 @@ uint64_t cow_tree_count_below(const struct cow_tree *tree, const char *key, size
     return below;
 }
 
-/* An owned root with room for one pair more. */
+/* Returns the root, after making it owned and ensuring that it has space for another pair. */
 static struct cow_node *roomy_root(struct cow_tree *tree) {
     if (tree->root == NULL) {
         tree->root = cow_node_create(true);
@@ -123,14 +123,13 @@ void cow_tree_append(struct cow_tree *tree, struct pair *pair_take) {
     cow_node_insert(node, node->count, pair_take);
 }
 
-/* -- Taking a pair out -- */
+/* -- Removing a pair -- */
 
-/* On the way down every child that is entered is first given a pair more than the least,
- * from a sibling or by merging with one, so that taking a pair away from it never has to be mended on the way back up.
- * `total` goes down by one on the way, too. */
+/* Before the descent enters a child, it gives that child one pair more than the minimum, from a sibling or by merging with
+ * one. So a removal never needs rebalancing on the way back up. The descent also decrements `total`. */
 
-/* Makes children[at] owned and gives it more than COW_NODE_PAIRS_MIN pairs; answers the place of the child that then holds
- * the keys of the old children[at]. */
+/* Makes children[at] owned, and gives it more than COW_NODE_PAIRS_MIN pairs. Returns the position of the child that then
+ * holds the keys of the old children[at]. */
 static size_t fatten(struct cow_node *node, size_t at) {
     assert(!node->leaf && at <= node->count);
     struct cow_node *child = cow_node_own(&node->children[at]);
@@ -150,7 +149,7 @@ static size_t fatten(struct cow_node *node, size_t at) {
     return left;
 }
 
-/* The greatest pair below `node`, which is owned and has a pair to spare. */
+/* Removes and returns the greatest pair below `node`, which is owned and has a pair to spare. */
 static struct pair *take_last(struct cow_node *node) {
     while (!node->leaf) {
         node->total--;

@@ -1,11 +1,11 @@
-/* An ordered map from keys to values that can be set aside in an instant: a copy-on-write B-tree.
+/* An ordered map from keys to values that can be copied in constant time: a copy-on-write B-tree.
  *
- * Model. A tree is a root. `cow_tree_share` makes a second tree of the same contents by one more reference to it, whatever
- * the size; from then on each goes its own way, and a change to one copies the nodes on the path to the changed pair that
- * both still share, and nothing else.
+ * Model. A tree is a reference to a root. `cow_tree_share` makes a second tree with the same contents by adding a
+ * reference, whatever the size. The two trees are then independent. A change to one copies only those nodes on the path to
+ * the changed pair that both still share.
  *
- * Keys are bytes, in byte order. Every operation but share is logarithmic; the shape depends on the order of changes, the
- * contents and the order of a walk (cow_cursor.h) do not.
+ * Keys are bytes, in byte order. Every operation but share is logarithmic. The tree's structure depends on the order of the
+ * changes; its contents and the order of a walk (cow_cursor.h) do not.
  *
  * Threads: all changes, shares and clears on one thread; a tree made by `cow_tree_share` may be read on another one until
  * it is cleared. */
@@ -21,11 +21,11 @@ struct cow_tree {
     struct cow_node *root; /* One reference; NULL when empty. */
 };
 
-/* Pairs. */
+/* Returns the number of pairs. */
 static inline uint64_t cow_tree_count(const struct cow_tree *tree) {
     return tree->root != NULL ? tree->root->total : 0;
 }
-/* Those whose keys are below `key`. */
+/* Returns the number of pairs whose keys are below `key`. */
 uint64_t cow_tree_count_below(const struct cow_tree *tree, const char *key, size_t key_size);
 
 /* Returns a second tree with the same contents. Only a reference count changes, which is not part of the contents. */
@@ -33,16 +33,17 @@ struct cow_tree cow_tree_share(const struct cow_tree *tree);
 /* Empties the tree. */
 void cow_tree_clear(struct cow_tree *tree);
 
-/* The pair of that key, borrowed until the tree changes; NULL when there is none. */
+/* Returns the pair with that key, or NULL. It is borrowed until the tree changes. */
 const struct pair *cow_tree_get(const struct cow_tree *tree, const char *key, size_t key_size);
 
-/* Puts the pair in, in place of the one with the same key. Answers the pair replaced, whose reference goes to the caller;
- * NULL when the key is new. */
+/* Inserts the pair, replacing any with the same key. Returns the replaced pair, whose reference passes to the caller, or
+ * NULL if the key is new. */
 struct pair *cow_tree_put(struct cow_tree *tree, struct pair *pair_take);
 /* Adds a pair without comparing keys. Its key must be greater than all keys in the tree. */
 void cow_tree_append(struct cow_tree *tree, struct pair *pair_take);
 
-/* Takes the pair of that key out; its reference goes to the caller. NULL, and nothing copied, when there is none. */
+/* Removes and returns the pair with that key; its reference passes to the caller. If there is none, returns NULL and copies
+ * no node. */
 struct pair *cow_tree_remove(struct cow_tree *tree, const char *key, size_t key_size);
 
 /* Removes and releases `count` consecutive pairs, which must exist. `first` is the number of pairs before them. Drops whole

@@ -95,7 +95,7 @@ static void expire(void *state, uint64_t index, struct machine_output result) {
     hashmap_expire(hashmap_begin_entry(state, index), result);
 }
 
-/* Every key is as if it had last changed here: snapshots of before do not tell when that was. */
+/* Existing keys count as last modified at `index`, because older snapshots do not record when they were. */
 static void raise_level(void *state, uint32_t level, uint64_t index) {
     struct hashmap *map = state;
     map->now.extended = map->now.extended || level >= MACHINE_LEVEL_EVENTS;

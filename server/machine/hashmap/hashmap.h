@@ -1,10 +1,10 @@
-/* The parts of the machine `hashmap`: string keys, any JSON value, some of which end by themselves. Its commands, queries
- * and results are in docs/state-machines.md.
+/* The parts of the state machine `hashmap`: string keys with any JSON value, which may expire. Its commands, queries and
+ * results are in docs/state-machines.md.
  *
- * Model. All keys are in one ordered map; what else is known of a key stands in front of its pair. Below level 1 that is
- * nothing. From level 1 on it is the index of the key's last change, and for a key with a time to live when that is over.
- * Whoever changes a key does so by hashmap_put and hashmap_take, which keep the rest in step: the order in which keys end,
- * what has changed lately, and what a transaction would have to undo. */
+ * Model. All keys are in one ordered map, and a key's metadata is stored in front of its pair. Below level 1 there is none.
+ * From level 1 on, it is the index of the key's last change and, for a key with a time to live, its expiry. Every change
+ * goes through hashmap_put and hashmap_take. They also update the order of expiry, the record of recent changes, and a
+ * transaction's undo log. */
 #ifndef RAFTD_MACHINE_HASHMAP_H
 #define RAFTD_MACHINE_HASHMAP_H
 
@@ -22,27 +22,27 @@
 enum {
     HASHMAP_LIST_LIMIT_DEFAULT = 100, /* Entries on a page of `list`. */
     HASHMAP_LIST_LIMIT_MAX = 1000,
-    /* A page ends after the entry that brings it to so many bytes, with "more" true: a thousand values of a megabyte each
-     * are no answer that a node should hold in memory. */
+    /* A page ends, with "more" true, after the entry that brings it to this size. A node should not hold a response with a
+     * thousand values of a megabyte each in memory. */
     HASHMAP_LIST_BYTES_MAX = 16 * 1024 * 1024,
-    HASHMAP_LEVEL = MACHINE_LEVEL_TIME, /* From which on keys have an index and may end. */
-    /* What the results of a transaction have, and the values that it compares: a small command can ask for a large value
-     * many times, and nothing else is done meanwhile. */
+    HASHMAP_LEVEL = MACHINE_LEVEL_TIME, /* From this level on, keys have an index and may expire. */
+    /* Limits the results of a transaction, and the values that it compares. A small command can read a large value many
+     * times, and blocks all other work while it runs. */
     HASHMAP_TXN_BYTES_MAX = 16 * 1000 * 1000,
     HASHMAP_KEY_OVERHEAD_BYTES = 48, /* The memory of a key besides its name and value. */
-    HASHMAP_EXPIRE_KEYS_MAX = 500,   /* Ended by one entry: a few milliseconds. */
+    HASHMAP_EXPIRE_KEYS_MAX = 500,   /* Keys that one entry expires, which takes a few milliseconds. */
 };
 
 /* A time to live, at most a hundred years. Part of what `apply` accepts, hence never a flag. */
 #define HASHMAP_TTL_MS_MAX UINT64_C(3153600000000)
 
-/* What a snapshot holds. */
+/* The contents of a snapshot. */
 struct hashmap_view {
     struct cow_tree tree;
-    bool raised;        /* To HASHMAP_LEVEL. */
+    bool raised;        /* The cluster has HASHMAP_LEVEL. */
     bool extended;      /* The cluster has MACHINE_LEVEL_EVENTS, which adds commands. */
-    uint64_t raised_at; /* The index of that: the last change of every key that is older. */
-    uint64_t time_ms;   /* Cluster time, as last told. */
+    uint64_t raised_at; /* The index at which `raised` was set. It counts as the last change of all older keys. */
+    uint64_t time_ms;   /* The cluster time that the node has last passed in. */
 };
 
 struct hashmap {
@@ -52,8 +52,8 @@ struct hashmap {
     struct hashmap_changes news;
     struct cow_garbage garbage; /* Keys that were deleted by prefix. Later writes free them. */
     struct hashmap_undo *undo;  /* While a transaction runs. */
-    uint64_t index;             /* Of the entry that is being applied. */
-    uint64_t read_bytes;        /* Of values, by all commands: what a transaction may read is limited. */
+    uint64_t index;             /* The index of the entry that is being applied. */
+    uint64_t read_bytes;        /* Bytes of values that all commands have read; used to limit a transaction. */
     uint64_t bytes;             /* The sum of hashmap_key_bytes over all keys. */
     uint64_t changes;           /* Counts changes of `now`, for machine_query. Not part of a snapshot. */
 };
@@ -61,11 +61,11 @@ struct hashmap {
 /* Call it before the entry at `index` changes the state. Returns the state. */
 struct hashmap *hashmap_begin_entry(void *state, uint64_t index);
 
-/* -- hashmap_keys.c: what is known of a key, and its changes -- */
+/* -- hashmap_keys.c: the metadata of keys, and changes of keys -- */
 
-/* The log index of the key's last change; 0 below level 1. */
+/* Returns the log index of the key's last change, or 0 below level 1. */
 uint64_t hashmap_modified(const struct hashmap_view *view, const struct pair *pair);
-/* When it ends, in cluster time; 0: never. */
+/* Returns the cluster time at which the key expires, or 0 if it never does. */
 uint64_t hashmap_expires_ms(const struct pair *pair);
 /* Returns true if the key is a timer of a service. A timer never expires. */
 bool hashmap_is_timer(const struct pair *pair);
@@ -74,33 +74,33 @@ uint64_t hashmap_timer_ms(const struct pair *pair);
 /* Returns the `expires_ms` with which hashmap_pair_of keeps the key's expiry or timer. */
 uint64_t hashmap_raw_expiry(const struct pair *pair);
 
-/* A pair for a key with that time to live, changed by the entry that is being applied; `ttl_ms` 0: it stays. */
+/* Creates a pair that the current entry has modified. If `ttl_ms` is 0, the key does not expire. */
 struct pair *hashmap_pair(const struct hashmap *map, const char *key, size_t key_size, struct json_span value,
                           uint64_t ttl_ms);
-/* The same with what a snapshot says. */
+/* Like hashmap_pair, with the metadata from a snapshot. */
 struct pair *hashmap_pair_of(const char *key, size_t key_size, struct json_span value, uint64_t modified,
                              uint64_t expires_ms);
 
-/* Each answers the pair that was there, whose reference goes to the caller, or NULL. */
+/* Both return the key's previous pair, whose reference passes to the caller, or NULL. */
 struct pair *hashmap_put(struct hashmap *map, struct pair *pair_take);
 struct pair *hashmap_take(struct hashmap *map, const char *key, size_t key_size);
 
 /* Removes all keys that start with `prefix`. Returns their number. */
 uint64_t hashmap_take_prefix(struct hashmap *map, struct json_span prefix);
 
-/* What has changed since a transaction began. Zero-initialise; it records while hashmap.undo points at it. */
+/* The changes since a transaction began. Zero-initialise; it records while hashmap.undo points at it. */
 struct hashmap_undo {
     struct hashmap_step *steps; /* Owned. */
     size_t count;
     size_t capacity;
     uint64_t deleted; /* The number of keys that were deleted by prefix. */
 };
-/* Takes all of it back, and frees `undo`. */
+/* Reverts all recorded changes, and frees `undo`. */
 void hashmap_undo_run(struct hashmap *map, struct hashmap_undo *undo);
 /* Completes the changes once the transaction has succeeded, reports them to the observer, and frees `undo`. */
 void hashmap_undo_commit(struct hashmap *map, struct hashmap_undo *undo);
 
-/* -- hashmap_command.c: a command taken apart -- */
+/* -- hashmap_command.c: parsing commands -- */
 
 struct hashmap_command;
 
@@ -123,10 +123,10 @@ static inline bool hashmap_is_txn(const struct hashmap_kind *kind) {
     return kind->run == NULL;
 }
 
-/* What a key must be like; what is left out may be anything. */
+/* The conditions on a key. An omitted one always holds. */
 struct hashmap_condition {
-    struct json_span equals; /* `data` NULL: left out. */
-    struct json_span absent; /* true or false; the same. */
+    struct json_span equals; /* `data` is NULL if it is omitted. */
+    struct json_span absent; /* true or false; `data` is NULL if it is omitted. */
     bool has_modified;
     uint64_t modified;
     struct json_span modified_any; /* An array of indexes, which replaces `modified`; `data` is NULL if there is none. */
@@ -134,22 +134,22 @@ struct hashmap_condition {
 
 struct hashmap_command {
     const struct hashmap_kind *kind;
-    struct json_span value;             /* Of put, cas and set. */
-    struct json_span expected;          /* Of cas; `data` NULL when the key is to be absent. */
-    uint64_t ttl_ms;                    /* Of set, touch and add; 0: none. */
+    struct json_span value;             /* For put, cas and set. */
+    struct json_span expected;          /* For cas; `data` is NULL if the key must be absent. */
+    uint64_t ttl_ms;                    /* For set, touch and add; 0: none. */
     int64_t by;                         /* The amount that add adds. */
     bool quiet;                         /* A delete omits the previous value. Levels below 3 treat the member as a note. */
-    struct hashmap_condition condition; /* Of set. */
-    struct json_span conditions;        /* Of txn: arrays; `data` NULL where left out. */
+    struct hashmap_condition condition; /* For set. */
+    struct json_span conditions;        /* For txn, like the next two: an array; `data` is NULL if it is omitted. */
     struct json_span then;
     struct json_span otherwise;
-    struct operation_text key; /* Of all but txn. Holds the prefix if the kind is `by_prefix`. */
+    struct operation_text key; /* For all but txn. Holds the prefix if the kind is `by_prefix`. */
 };
 
-/* All of the command is looked at, with what a transaction holds. */
+/* Parses and validates the whole command, including the contents of a transaction. */
 enum machine_verdict hashmap_read(const char *text, size_t size, struct hashmap_command *out_command,
                                   struct machine_output why);
-/* An element of a transaction's "if" that hashmap_read has accepted. */
+/* Parses an element of a transaction's "if" that hashmap_read has accepted. */
 void hashmap_read_condition(struct json_span element, struct hashmap_condition *out_condition,
                             struct operation_text *out_key);
 
@@ -164,15 +164,15 @@ uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span comman
 static inline const char *hashmap_find_obstacle(const struct hashmap *map, const struct hashmap_command *command) {
     return command->kind->find_obstacle != NULL ? command->kind->find_obstacle(map, command) : NULL;
 }
-/* Of all kinds but txn. */
+/* Executes a command of any kind but txn. */
 void hashmap_run(struct hashmap *map, const struct hashmap_command *command, struct machine_output result);
-/* `current` is the key's pair, or NULL. */
+/* Returns true if the condition holds. `current` is the key's pair, or NULL. */
 bool hashmap_holds(struct hashmap *map, const struct hashmap_condition *condition, const struct pair *current);
-/* Refused, with nothing changed, when it would read or answer too much. */
+/* Executes a transaction. Rejects it, without any change, if it would read or return too much. */
 enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_command *command,
                                      struct machine_output result);
 
-/* Ends keys whose time is over, the one that is due first before the others. */
+/* Removes expired keys, in order of expiry. */
 void hashmap_expire(struct hashmap *map, struct machine_output result);
 
 /* -- hashmap_apply.c: the command add -- */

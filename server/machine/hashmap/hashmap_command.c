@@ -69,7 +69,7 @@ static enum machine_verdict read_condition(const struct operation *operation, bo
     return MACHINE_DONE;
 }
 
-/* The condition of a set: an object of its own. */
+/* Parses the condition of a set, which is a nested object. */
 static enum machine_verdict read_if(const struct operation *operation, struct hashmap_condition *out_condition,
                                     struct machine_output why) {
     struct json_span text = operation->members[OPERATION_IF];
@@ -139,8 +139,8 @@ static enum machine_verdict look_at_condition(struct json_span element, struct m
                                                                 : MACHINE_REFUSED;
 }
 
-/* No txn within a txn: each would put two levels more around the values that it answers, and a value may have all the
- * levels that nodes take from each other. */
+/* Validates one command of a txn. A txn must not contain another one: each would nest the values in its result two levels
+ * deeper, and a value may already have the greatest depth that nodes accept from each other. */
 static enum machine_verdict look_at_command(struct json_span element, struct machine_output why) {
     struct hashmap_command ignored;
     struct operation operation;
@@ -151,7 +151,7 @@ static enum machine_verdict look_at_command(struct json_span element, struct mac
                                         : read_members(&operation, &ignored, why);
 }
 
-/* Each element of the array, if there is one. */
+/* Validates each element of the array, if the array is present. */
 static enum machine_verdict look_at_elements(struct json_span array, const char *member,
                                              enum machine_verdict (*look)(struct json_span, struct machine_output),
                                              struct machine_output why) {

@@ -7,8 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* -- "meta": what else is known of a key. Below level 1 that is nothing, and the member says nothing, as to older nodes --
- */
+/* -- "meta": a key's metadata. Below level 1 there is none, and the member is ignored, as on older nodes -- */
 
 static enum machine_verdict read_meta(const struct hashmap_view *view, const struct operation *query, bool *out_meta,
                                       struct machine_output why) {
@@ -24,7 +23,7 @@ static enum machine_verdict read_meta(const struct hashmap_view *view, const str
     return MACHINE_DONE;
 }
 
-/* Members behind the value of a pair. */
+/* The members that follow the value of a pair. */
 struct meta_text {
     char bytes[sizeof ",\"modified\":18446744073709551615,\"expires_ms\":18446744073709551615"];
     size_t size;
@@ -83,7 +82,7 @@ static enum machine_verdict count(const struct hashmap_view *view, const struct 
 
 enum { LIST_PIECE_BYTES = 64 * 1024 };
 
-/* Which keys a page of `list` shows. The texts of `query` are the others. */
+/* The selection of keys for a page of `list`. `query` borrows from the four texts. */
 struct page {
     struct operation_text prefix;
     struct operation_text after;
@@ -91,8 +90,8 @@ struct page {
     struct operation_text contains;
     struct key_query query;
     uint64_t limit;
-    uint64_t longest; /* Of values, in bytes. */
-    bool counts; /* Somebody asked for folders or a text: the page tells where it goes on, and how many keys there are. */
+    uint64_t longest; /* The longest value to include, in bytes. */
+    bool counts; /* The query has "folders" or "contains", so the page reports where to continue, and the number of keys. */
 };
 
 static bool read_number(const struct operation *query, enum operation_member member, uint64_t most, uint64_t *out_number) {
@@ -101,7 +100,7 @@ static bool read_number(const struct operation *query, enum operation_member mem
            (json_type(number) == JSON_NUMBER && json_number_uint64(number, most, out_number) && *out_number > 0);
 }
 
-/* Empty when it is left out. False: it is there, and no text. */
+/* Reads a string member, which is empty if it is omitted. Returns false if it is present but not a string. */
 static bool read_text(const struct operation *query, enum operation_member member, struct operation_text *room,
                       struct json_span *out_text, struct machine_output why) {
     room->size = 0;
@@ -156,7 +155,7 @@ static void write_entry(const struct hashmap_view *view, bool meta, uint64_t lon
     json_write_object_end(writer);
 }
 
-/* What is written so far goes out, so that a long list is in memory once. */
+/* Passes the text so far to `result`, so that a long list is in memory only once. */
 static size_t flush(struct json_writer *writer, struct machine_output result) {
     size_t size = writer->size;
     result.append(result.context, writer->data, size);
@@ -202,7 +201,7 @@ static enum machine_verdict list(const struct hashmap_view *view, const struct o
     json_write_array_end(&writer);
     json_write_member_bool(&writer, "more", state != KEY_WALK_ENDED);
     write_rest(view, &page, state == KEY_WALK_PAUSED ? key_walk_name(&walk) : last, state != KEY_WALK_ENDED, &writer);
-    /* Without a key that ends the time would only make each page look new. */
+    /* If no key expires, the time would only make every page differ from the last. */
     if (meta && (ends || !page.counts)) {
         json_write_member_uint64(&writer, "now_ms", view->time_ms);
     }
@@ -280,7 +279,7 @@ static bool page_may_have_changed(const struct hashmap *map, const struct operat
            hashmap_changes_affect_prefix(&map->news, since, page.query.prefix.data, page.query.prefix.size);
 }
 
-/* That time goes on ("now_ms") is no change. */
+/* A new "now_ms" alone does not count as a change. */
 bool hashmap_may_have_changed(const void *state, const char *text, size_t size, uint64_t since) {
     const struct hashmap *map = state;
     struct operation query;

@@ -10,11 +10,11 @@
 #include <string.h>
 
 static const char format_name[] = "raftdmap";
-/* The first version is that of every raftd, written below level 1. The second tells the time, and of each key its last
- * change and its end. The third has the same layout, and records that the cluster has MACHINE_LEVEL_EVENTS. */
+/* Every raftd reads version 1, which is written below level 1. Version 2 adds the cluster time, and each key's last change
+ * and expiry. Version 3 has the same layout, and records that the cluster has MACHINE_LEVEL_EVENTS. */
 enum { FORMAT_VERSION_PLAIN = 1, FORMAT_VERSION_RAISED = 2, FORMAT_VERSION_EXTENDED = 3 };
 enum { KEY_SIZE_WIDTH = 2, VALUE_SIZE_WIDTH = 8, NUMBER_WIDTH = 8 };
-#define TIME_MS_MAX (UINT64_MAX / 2) /* With a time to live it is still a number. */
+#define TIME_MS_MAX (UINT64_MAX / 2) /* Adding a time to live must not overflow. */
 
 bool hashmap_write(const void *frozen, struct machine_output snapshot) {
     const struct hashmap_view *view = frozen;
@@ -46,12 +46,12 @@ bool hashmap_write(const void *frozen, struct machine_output snapshot) {
 struct restore {
     struct hashmap *map;
     struct snapshot_reader *reader;
-    struct json_writer writer; /* For the keys, used again and again. */
+    struct json_writer writer; /* A buffer that is reused for each key. */
     struct pair *last;         /* Borrowed from the map; NULL before the first. */
 };
 
-/* A key that some JSON string stands for: well-formed text, in which surrogates stand alone if at all. That string is put
- * together and taken apart again. */
+/* Returns true if some JSON string decodes to `key`: well-formed text, in which surrogates occur only unpaired. The check
+ * encodes the key and decodes it again. */
 static bool is_key(struct json_writer *writer, const char *key, size_t key_size) {
     writer->size = 0;
     json_write_string(writer, key, key_size);
@@ -63,19 +63,19 @@ static bool is_key(struct json_writer *writer, const char *key, size_t key_size)
     return json_string_decode(string, decoded) == key_size && memcmp(decoded, key, key_size) == 0;
 }
 
-/* One JSON value without anything around it. */
+/* Returns true if the bytes are exactly one JSON value. */
 static bool is_value(struct json_span bytes) {
     struct json_span value;
     return bytes.size > 0 && json_scan(bytes.data, bytes.size, &value, NULL) && value.size == bytes.size;
 }
 
-/* Where the machine knows more of a key than its value. */
+/* Reads a key's metadata, if the snapshot's version has any. */
 static bool read_meta(struct restore *restore, uint64_t *out_modified, uint64_t *out_expires_ms) {
     return !restore->map->now.raised || (snapshot_read_number(restore->reader, NUMBER_WIDTH, out_modified) &&
                                          snapshot_read_number(restore->reader, NUMBER_WIDTH, out_expires_ms));
 }
 
-/* Reads the next pair into the map. Answers what is wrong with it; NULL: nothing. */
+/* Reads the next pair into the map. Returns the reason why it is invalid, or NULL. */
 static const char *restore_pair(struct restore *restore) {
     uint64_t key_size;
     uint64_t value_size;
@@ -110,7 +110,7 @@ static const char *restore_pair(struct restore *restore) {
     return NULL;
 }
 
-/* Up to the first pair. */
+/* Reads everything before the first pair. */
 static const char *restore_head(struct restore *restore, uint64_t *out_count) {
     struct hashmap_view *now = &restore->map->now;
     uint32_t version;

@@ -17,9 +17,9 @@ struct machine_exec_message {
     char text[MACHINE_EXEC_MESSAGE_SIZE];
 };
 
-/* `path` is what follows the prefix. Runs the program once to ask for its name. NULL: it cannot be used, and `out_message`
- * says why in one line that names the path. Called again with the same path, the same answer; there is one a process.
- * Threads: one at a time. */
+/* Returns the state machine for `path`, the text after the prefix. Runs the program once to get its name. If it cannot be
+ * used, returns NULL and sets `out_message` to one line that names the path. A process has only one such state machine, and
+ * another call with the same path returns the same result. Threads: one at a time. */
 const struct machine *machine_exec_open(const char *path, struct machine_exec_message *out_message);
 
 /* Marks the state as lost if its process has ended, or has written something, while idle. The reactor calls it about once a

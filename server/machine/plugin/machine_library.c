@@ -20,12 +20,12 @@
 static const struct machine *loaded;
 static char *loaded_path;
 static bool tracks_calls;
-static const struct machine *taken; /* Instead, the process has its own. */
+static const struct machine *taken; /* A state machine that is linked into the process, instead of a library. */
 static struct machine whole;        /* What was loaded or taken, with NULL for what a shorter table lacks. */
 
 /* -- Loading -- */
 
-/* One line, whatever the loader says. */
+/* Sets the message from dlerror, as one line even if the loader's text has several. Returns false. */
 static bool fail_to_load(const char *path, struct machine_library_message *out_message) {
     const char *said = dlerror();
     said = said != NULL ? said : "it cannot be loaded";
@@ -45,12 +45,13 @@ static bool is_whole(const struct machine *machine) {
            machine->freeze != NULL && machine->write != NULL && machine->release != NULL && machine->restore != NULL;
 }
 
-/* Time, all three functions or none. */
+/* Returns true if the table has all three functions for time, or none of them. */
 static bool time_is_whole(const struct machine *machine) {
     return (machine->advance != NULL) == (machine->due != NULL) && (machine->due != NULL) == (machine->expire != NULL);
 }
 
-/* Whole functions were added behind `restore` since the first table. One of a later header may be longer. */
+/* Returns true if the table's size is valid. Since the first version, only function pointers were added after `restore`. A
+ * table from a newer header may be longer. */
 static bool size_fits(const struct machine *machine, size_t least) {
     size_t size = machine->table_size;
     return size >= least && (size >= sizeof *machine || (size - least) % sizeof machine->raise == 0) &&
@@ -83,7 +84,8 @@ static bool look_over(const char *path, const struct machine *machine, struct ma
                                      path, machine->name);
 }
 
-/* The table with NULL for what it is too short for, behind the guard; NULL: it cannot be used. */
+/* Returns the table behind the guard, with NULL for the functions that it is too short for. Returns NULL if it cannot be
+ * used. */
 static const struct machine *take(const char *path, const struct machine *machine,
                                   struct machine_library_message *out_message) {
     if (!look_over(path, machine, out_message)) {
@@ -111,7 +113,7 @@ static const struct machine *load(const char *path, struct machine_library_messa
         fail_to_load(path, out_message);
         return NULL;
     }
-    /* ISO C has no cast from an object to a function; POSIX says that their pointers have one form. */
+    /* ISO C has no cast from an object pointer to a function pointer. POSIX guarantees the same representation. */
     const struct machine *(*answer)(void) = NULL;
     void *symbol = dlsym(library, SYMBOL);
     memcpy(&answer, &symbol, sizeof answer);

@@ -24,19 +24,19 @@
 #include <unistd.h>
 
 enum {
-    SLICE_MS = 100,    /* Waited for at once; more than that is never counted between two looks at the clock. */
-    FAREWELL_MS = 100, /* For a program that closed its output to have ended, so that its end can be told. */
+    SLICE_MS = 100,    /* The longest single wait, and the most that is counted between two readings of the clock. */
+    FAREWELL_MS = 100, /* Time for a program to exit after it has closed its output, so that its status can be reported. */
     CLAIM_MS = 10000,  /* Time from a stray line at the start to the claim of the response pipe. */
     READ_SIZE = 64 * 1024,
     PIPE_BYTES =
         256 * 1024, /* The size of a service's pipes, so that a usual page of keys takes only one turn of the node. */
-    KEPT_SIZE = 1024 * 1024 /* Memory that is kept from one question to the next; a snapshot's is not. */
+    KEPT_SIZE = 1024 * 1024 /* The most memory that is kept between requests. That of a snapshot is freed. */
 };
 
 struct program {
     pid_t process;
-    int to;       /* Its standard input, */
-    int from;     /* its standard output. Both do not block. */
+    int to;       /* Its standard input; non-blocking. */
+    int from;     /* Its standard output; non-blocking. */
     int offered;  /* The response pipe while the program may claim it, or -1. A claim makes it `from`. */
     int lifeline; /* The write end of its lifeline (spawn.h). */
     struct json_writer question;
@@ -167,7 +167,7 @@ void program_end(struct program *program) {
     close_if_open(&program->offered);
     close(program->lifeline);
     program_kill(program);
-    /* Ended already when its end was told: then there is nothing left to wait for. */
+    /* If its exit was reported, the process has ended, and this returns at once. */
     while (waitpid(program->process, NULL, 0) < 0 && errno == EINTR) {
     }
     json_writer_discard(&program->question);
@@ -183,7 +183,8 @@ void program_make_expendable(const struct program *program) {
     process_memory_make_expendable(program->process);
 }
 
-/* It says nothing more, or listens no more: how did it end? Its status is left for program_end. */
+/* Sets the message to how the program has ended, after it has closed its input or output. Leaves the process for
+ * program_end to reap. Returns false. */
 static bool tell_end(const struct program *program, struct program_message *out_message) {
     const struct timespec pause = {.tv_nsec = 1000000L};
     siginfo_t info = {.si_pid = 0};
@@ -205,15 +206,15 @@ bool program_has_exited(const struct program *program) {
     return waitid(P_PID, (id_t)program->process, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_code == CLD_EXITED;
 }
 
-/* -- One question -- */
+/* -- One request -- */
 
 struct patience {
     uint32_t deadline_ms;
     uint32_t passed_ms;
-    uint64_t looked_ms; /* At the clock, last. */
+    uint64_t looked_ms; /* The last reading of the clock. */
 };
 
-/* Counts the time since the last look, whatever was done in it. False: it is over. */
+/* Adds the time since the last reading of the clock, however it was spent. Returns false once the deadline has passed. */
 static bool has_time(struct patience *patience) {
     uint64_t now = now_us(CLOCK_MONOTONIC) / 1000, passed = now - patience->looked_ms;
     patience->looked_ms = now;
@@ -390,7 +391,8 @@ enum frame_status program_try_receive(struct program *program, uint32_t wait_ms,
     if (program->written == 0 && !program_check_idle(program, out_message)) { /* Older output would pass for a response. */
         return FRAME_INVALID;
     }
-    /* Read as well while writing: both would wait for ever for a program that answers before it has read all. */
+    /* Reads while it writes. Otherwise both sides would block if the program responds before it has read the whole
+     * request. */
     for (bool in_time = true;;) {
         struct frame frame;
         switch (frame_parse(get_unread(program), &frame, out_message)) {

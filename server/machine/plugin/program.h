@@ -7,12 +7,12 @@
  * meant for raftd leaves it alone), and with no other descriptor of raftd's but those of response_pipe.h and spawn.h.
  * The kernel kills that group if raftd ends first.
  *
- * Bounds. Each question has its deadline for the whole answer, however it comes; the time in which this process stood still
- * does not count (a machine that was suspended is not a program that hangs). What an answer holds is taken as it comes, up
- * to PROGRAM_FRAME_BYTES_MAX.
+ * Bounds. Each request has one deadline for the whole response, however that is split. Time in which this process did not
+ * run is not counted, so that a suspended computer is not mistaken for a hung program. A response is buffered as it
+ * arrives, up to PROGRAM_FRAME_BYTES_MAX.
  *
- * After a question that failed a program is good for program_end alone. SIGPIPE is ignored, or blocked by whoever asks.
- * Threads: one at a time for each program. */
+ * After a failed request, only program_end may be called. The caller must ignore or block SIGPIPE. Threads: one at a time
+ * for each program. */
 #ifndef RAFTD_MACHINE_PROGRAM_H
 #define RAFTD_MACHINE_PROGRAM_H
 
@@ -30,9 +30,9 @@ struct program;
 struct program *program_start(const char *command, struct program_message *out_message);
 /* Like program_start, but with the larger pipes that a service needs. */
 struct program *program_start_service(const char *command, struct program_message *out_message);
-/* Ends it, and whatever it has started in its process group, at once. NULL is a no-op. */
+/* Kills the program and its process group at once, and frees it. NULL is a no-op. */
 void program_end(struct program *program);
-/* The same without a wait or a free: any thread may call it. */
+/* Like program_end, but neither waits nor frees, so any thread may call it. */
 void program_kill(const struct program *program);
 
 /* Returns the memory of the program and its descendants. */

@@ -32,7 +32,7 @@ static int count(void *context) {
     return connection->counts && !connection_spend(connection, STEPS_UNIT + ((int64_t)pages * PAGE_STEPS));
 }
 
-/* Not SQLITE_LIMIT_VDBE_OP: a statement that is too long for it is told as a lack of memory. */
+/* Does not set SQLITE_LIMIT_VDBE_OP, because SQLite reports a statement that exceeds it as out of memory. */
 static void set_limits(sqlite3 *db, enum role role) {
     /* The limit, and its values without and with a stamp. */
     static const int limits[][3] = {

@@ -1,5 +1,5 @@
-/* A connection to the database that lets SQL do only what comes out the same on every node: see rules.c. And only so much
- * of it: work is counted in steps of SQLite's virtual machine, which are the same everywhere, too. Some functions are
+/* A connection to the database that allows only SQL with the same result on every node: see rules.c. It also limits the
+ * work, which is counted in steps of SQLite's virtual machine. These are the same on every node too. Some functions are
  * charged further steps: see functions.c. */
 #ifndef SQLITE_CONNECTION_H
 #define SQLITE_CONNECTION_H
@@ -13,15 +13,15 @@
 #include <stdint.h>
 
 enum {
-    STEPS_MAX = 20 * 1000 * 1000, /* Of one command without a stamp. */
-    NAME_STEPS = 30,              /* What it takes to compile a column, a function or a SELECT, also in a view. */
+    STEPS_MAX = 20 * 1000 * 1000, /* The limit for one command without a stamp. */
+    NAME_STEPS = 30,              /* The cost of compiling a column, a function or a SELECT, also in a view. */
     PAGE_STEPS = 4,               /* The cost of searching a cached page. */
-    STEPS_UNIT = 1000,            /* SQLite tells of so many at a time. */
-    VALUE_BYTES_MAX = 1000000,    /* Of one text, blob or row. */
-    SQL_BYTES_MAX = 100000,       /* Of one statement. */
+    STEPS_UNIT = 1000,            /* SQLite calls the progress handler once for so many steps. */
+    VALUE_BYTES_MAX = 1000000,    /* The limit for one text, blob or row. */
+    SQL_BYTES_MAX = 100000,       /* The limit for one statement. */
     ARGUMENTS_MAX = 100,          /* The most arguments that a function takes. */
-    PARAMETERS_MAX = 1000,        /* Of one statement. */
-    PAGES_MAX = 262144            /* Of the database, for a command without a stamp: 1 GiB. */
+    PARAMETERS_MAX = 1000,        /* The limit for one statement. */
+    PAGES_MAX = 262144            /* The limit of the database for a command without a stamp: 1 GiB. */
 };
 
 /* The feature level from which commands call SQLite's own functions, and a table may have the name of a virtual one. */
@@ -38,15 +38,15 @@ enum role {
 
 struct connection {
     sqlite3 *db;
-    sqlite3 *plain; /* Functions that are wrapped are asked of this one, which follows no rules. */
+    sqlite3 *plain; /* A connection without rules, on which the wrappers call SQLite's own functions. */
     const struct image *image;
     enum role role;
     uint32_t level;      /* The feature level whose rules apply. */
     bool is_native;      /* The connection has only the wrappers of LEVEL_NATIVE_SQL. */
     bool is_exact;       /* The rules of MACHINE_LEVEL_SQL apply, which follow SQLite more closely. */
     bool is_plain_utf16; /* `plain` has the encoding of a database in UTF-16. */
-    bool free;           /* What runs is the machine's own. */
-    bool counts;         /* Steps of what runs count. */
+    bool free;           /* The running SQL is the state machine's own. */
+    bool counts;         /* The steps of the running SQL are counted. */
     int64_t steps;       /* Since connection_begin, for ROLE_UNSTAMPED. */
     char why[200];       /* The rule that was broken; "": none. */
 
@@ -74,28 +74,28 @@ struct connection {
     bool is_surveyed;    /* The three members above are current. */
 };
 
-/* False: it cannot be opened; `connection` is then good for connection_close only. */
+/* Returns false on an error. The caller must then only call connection_close. */
 bool connection_open(struct connection *connection, const struct image *image, enum role role, uint32_t level);
 void connection_close(struct connection *connection);
-/* A command or query begins: nothing of earlier ones is left. `stamp` may be NULL. */
+/* Resets the connection for a new command or query. `stamp` may be NULL. */
 void connection_begin(struct connection *connection, const struct machine_stamp *stamp);
 /* Runs SQL of the machine's own. */
 bool connection_run(struct connection *connection, const char *sql);
-/* Counts steps. False: they exceed the limit, and what runs must end. */
+/* Counts steps. Returns false if they exceed the limit, so that the running SQL must end. */
 bool connection_spend(struct connection *connection, int64_t steps);
-/* Whether that is SQLITE_OK, SQLITE_ROW or SQLITE_DONE. Ends the process when SQLite had no memory: this node alone would
- * refuse what the others do. An exceeded budget is an ordinary error. */
+/* Returns true for SQLITE_OK, SQLITE_ROW and SQLITE_DONE. Ends the process if SQLite ran out of memory, because this node
+ * alone would reject a command that the others apply. An exceeded budget is an ordinary error. */
 bool went_well(int code);
-/* What went wrong, for people. */
+/* Returns the message of the last error. */
 const char *connection_why(const struct connection *connection);
 /* Appends connection_why to `why`, and marks it if a limit was hit. Returns false. */
 bool connection_fail(const struct connection *connection, struct text *why);
 
-/* rules.c: what the connection asks at each statement. False: this SQLite does not tell which functions it has. */
+/* rules.c: installs the checks that run for each statement. Returns false if this SQLite cannot list its functions. */
 bool rules_install(struct connection *connection);
 /* rules.c: reports the name of a pragma that has no effect. `is_last`: no statement follows `sql` in its command. */
 void rules_report_ignored(const char *sql, bool is_last, struct machine_output names);
-/* functions.c: wraps those that are looked at before they run. */
+/* functions.c: wraps the functions whose calls are checked before they run. */
 bool functions_install(struct connection *connection);
 
 #endif

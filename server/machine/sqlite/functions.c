@@ -14,13 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CALL_STEPS = 5 /* What it takes to ask the other connection. */ };
+enum { CALL_STEPS = 5 /* The cost of a call on the other connection. */ };
 enum { REPEAT_FACTOR = 10 /* printf repeats a character so many times slower than it pads a number. */ };
 enum { RANDOM_BLOCK_BYTES = 32, RANDOM_BLOCK_STEPS = 10, COUNTED_BYTES_PER_STEP = 64 };
 
 struct function {
     const char *name;
-    int bytes_a_step; /* How far it comes in the time of a step. */
+    int bytes_a_step; /* The bytes that it processes in the time of one step. */
     void (*call)(sqlite3_context *, int, sqlite3_value **);
 };
 

@@ -1,9 +1,9 @@
-/* A database file in memory, for SQLite to open through a VFS of its own, that can be set aside in an instant: the file is
- * an array of pieces, and who sets it aside shares them; a piece that is shared is copied before it is written.
+/* A database file in memory, which SQLite opens through a custom VFS, and which can be frozen almost instantly. The file is
+ * an array of chunks that a frozen copy shares. A shared chunk is copied before it is written.
  *
- * What SQLite writes aside while it works is in memory, too, and bounded.
+ * SQLite's temporary files are in memory too, and their size is limited.
  *
- * Threads: all but image_frozen_write on one thread at a time; that one may run beside everything else. */
+ * Threads: one at a time, except that image_frozen_write may run concurrently with everything else. */
 #ifndef SQLITE_IMAGE_H
 #define SQLITE_IMAGE_H
 
@@ -18,11 +18,11 @@ struct image;
 /* Returns an empty file. */
 struct image *image_create(void);
 void image_destroy(struct image *image);
-/* The name of the VFS through which each path is this file. */
+/* Returns the name of the VFS in which every path opens this file. */
 const char *image_vfs(const struct image *image);
 /* Sets the time that SQLite reads from the VFS. NULL: there is none, as for a command without a stamp. */
 void image_set_time(struct image *image, const struct machine_stamp *stamp);
-/* Behind the end. */
+/* Appends bytes to the file. */
 void image_append(struct image *image, const void *bytes, size_t size);
 /* Turns off WAL mode in the header, since the VFS has no shared memory. Returns false if the file has an unknown format or
  * ends within a page. */
@@ -36,7 +36,7 @@ int64_t image_allocated_bytes(const struct image *image);
 
 struct image_frozen;
 struct image_frozen *image_freeze(const struct image *image);
-/* The whole file, as SQLite would have it on a disk. False: output refused. */
+/* Writes the whole file, as SQLite would store it on a disk. Returns false if `output` fails. */
 bool image_frozen_write(const void *frozen, struct machine_output output);
 /* Exchanges the contents. No connection that has read the present contents may be used afterwards. */
 void image_swap(struct image *image, struct image_frozen *frozen);

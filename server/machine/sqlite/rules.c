@@ -61,7 +61,8 @@ static bool may_call(enum role role, const char *name) {
            (role == ROLE_READER && is_listed(query_functions, name));
 }
 
-/* Tables that SQLite makes up: of those json_each and json_tree depend on nothing but what they are given. */
+/* Returns true if SQL may read the table. Among SQLite's virtual tables, json_each and json_tree are allowed, because they
+ * depend only on their arguments. */
 static bool may_read(const struct connection *connection, const char *table) {
     if (connection->level >= LEVEL_NATIVE_SQL) { /* rules_install has dropped the others, so this is a user's table. */
         return true;
@@ -234,7 +235,7 @@ static int authorize(void *context, int action, const char *first, const char *s
         if (connection->role != ROLE_UNSTAMPED) {
             return connection->role == ROLE_READER ? deny_write(connection) : SQLITE_OK;
         }
-        /* ALTER TABLE looks through the temporary schema, which is empty; nobody can name it in an UPDATE of his own. */
+        /* ALTER TABLE scans the temporary schema, which is empty. A client's UPDATE cannot name that table. */
         if (action == SQLITE_UPDATE && sqlite3_strnicmp(first, "sqlite_temp_", 12) == 0) {
             return SQLITE_OK;
         }
@@ -263,7 +264,7 @@ static int authorize(void *context, int action, const char *first, const char *s
     }
 }
 
-/* With the largest rowid in a table SQLite would draw those that follow at random. */
+/* Rejects the largest rowid, after which SQLite would choose rowids at random. */
 static void look_at_rowid(void *context, int action, const char *database, const char *table, sqlite3_int64 rowid) {
     struct connection *connection = context;
     (void)database;
@@ -274,7 +275,7 @@ static void look_at_rowid(void *context, int action, const char *database, const
     }
 }
 
-/* -- Functions that nobody is asked about: SQLite does not authorize those in the default of a column -- */
+/* -- Functions that bypass the authorizer: SQLite does not call it for the default of a column -- */
 
 struct rejection {
     struct connection *connection;

@@ -7,9 +7,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The member of that name, which has no escapes; of several the last. False: none, or no object. */
+/* Finds the member with that name, which has no escapes; the last duplicate wins. Returns false if there is none, or
+ * `object` is not an object. */
 bool value_member(struct json_span object, const char *name, struct json_span *out_value);
-/* What a string says, in UTF-8, with a NUL behind it; the caller frees it. NULL: it has half a pair of surrogates. */
+/* Returns the decoded string as UTF-8 with a NUL, which the caller frees. Returns NULL for an unpaired surrogate. */
 char *value_text(struct json_span string, size_t *out_size);
 
 struct text {
@@ -24,7 +25,7 @@ void text_say(struct text *text, const char *words);
 bool text_fail(struct text *why, const char *words);
 bool text_fail_at_limit(struct text *why, const char *words);
 void text_format(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* As a JSON string; the bytes are UTF-8. */
+/* Appends UTF-8 bytes as a JSON string. */
 void text_add_string(struct text *text, const char *bytes, size_t size);
 
 /* Returns true if the first `size` bytes of `word` are in the list, in any case. The list has lowercase words,
