@@ -1,6 +1,6 @@
-/* Who the servers of a cluster are: id, URL and incarnation of each, whether it votes, and where a change leads it (ch. 4).
- * The payload of a configuration entry and the answer of GET /v1/members are this in JSON; the consensus module sees only
- * the ids. */
+/* The members of a cluster: each one's ID, URL and incarnation, whether it votes, and its role after a pending change (ch.
+ * 4). The payload of a configuration entry and the response of GET /v1/members are this in JSON. The consensus module sees
+ * only the IDs. */
 #ifndef RAFTD_MEMBERS_H
 #define RAFTD_MEMBERS_H
 
@@ -14,18 +14,18 @@
 
 enum { MEMBERS_URL_SIZE = 256 }; /* Bytes of a URL with its NUL. */
 
-/* Where a change that is under way leads a member (raft.h: next_voters, next_learners). */
+/* A member's role after the change in progress (raft.h: next_voters, next_learners). */
 enum members_next {
-    MEMBERS_NEXT_NONE, /* Out, if anybody has another one; else there is no such change. */
+    MEMBERS_NEXT_NONE, /* It will be removed, if another member has a different value. Otherwise there is no such change. */
     MEMBERS_NEXT_VOTER,
     MEMBERS_NEXT_LEARNER
 };
 
 struct members_member {
     raft_node_id id;
-    bool voter;      /* Of the configuration that is, or is gone to. */
-    bool outgoing;   /* A voter of the configuration that is left (§4.3), besides `voter` or alone. */
-    bool joining;    /* A learner that the change under way brought, and takes away again if it is given up. */
+    bool voter;      /* A voter of the current configuration, or of the new one during joint consensus. */
+    bool outgoing;   /* A voter of the old configuration (§4.3), with or without `voter`. */
+    bool joining;    /* A learner that the change in progress has added, and removes again if it is aborted. */
     bool unstarted;  /* A learner without a disk: no node has claimed it yet (server/node/membership/reservations.h). */
     bool wants_vote; /* A learner that the leader promotes once it has started and caught up. */
     enum members_next next;
@@ -34,7 +34,7 @@ struct members_member {
     struct members_profile profile;
 };
 
-/* Who was a member and is none, by its incarnation. */
+/* A former member, identified by its incarnation. */
 struct members_removed {
     raft_node_id id;
     char incarnation[STORAGE_INCARNATION_SIZE + 1];
@@ -45,7 +45,7 @@ enum { MEMBERS_REMOVED_MAX = 32 /* The newest are kept. */ };
 struct members {
     size_t count;
     struct members_member list[RAFT_MEMBERS_MAX]; /* By ascending id; ids differ. */
-    /* Told from level 1 on: a log that was cut knows no earlier configuration. */
+    /* Recorded from level 1 on, because a compacted log has no earlier configurations. */
     size_t removed_count;
     struct members_removed removed[MEMBERS_REMOVED_MAX]; /* Oldest first. */
 };
@@ -53,7 +53,7 @@ struct members {
 /* etcd's default for a peer URL. */
 #define MEMBERS_DEFAULT_PEER_URL "http://localhost:2380"
 
-/* The member with that id; NULL when there is none. Borrowed. */
+/* Returns the member with that ID, borrowed, or NULL. */
 const struct members_member *members_find(const struct members *members, raft_node_id id);
 bool members_has_url(const struct members *members, const char *url);
 
@@ -76,16 +76,17 @@ raft_node_id members_resolve_name(const struct members *members, const char *nam
 /* Writes "names":{"ID":"NAME"} for the members whose label is a name, or nothing if there is none. */
 void members_write_names(const struct members *members, struct json_writer *writer);
 
-/* Adds a member in its place. False: the id is there already or the list is full. */
+/* Inserts a member in order of IDs. Returns false if the ID is present or the list is full. */
 bool members_add(struct members *members, const struct members_member *member);
 
-/* `members` take the place of `before`: notes who was removed by then, those aside that were only on their way in. */
+/* Records in `members`, which replaces `before`, all members that were removed so far. Omits those that were still
+ * joining. */
 void members_note_removed(struct members *members, const struct members *before);
-/* One more; nothing new of who is a member, or is there. */
+/* Records one removed member. Does nothing if it is still a member, or is recorded already. */
 void members_add_removed(struct members *members, raft_node_id id, const char *incarnation);
 bool members_was_removed(const struct members *members, raft_node_id id, const char *incarnation);
 
-/* Neither a voter nor one that was. */
+/* Returns true if the member is neither a voter nor an outgoing one. */
 bool members_is_learner(const struct members_member *member);
 /* Counts the voters, without those that vote only in the outgoing configuration. */
 size_t members_count_voters(const struct members *members);
@@ -100,26 +101,26 @@ const struct members_member *members_find_by_urls(const struct members *members,
 /* Removes what a configuration must not contain at feature level `level`. */
 void members_fit_level(struct members *members, uint32_t level);
 
-/* Equal in ids, URLs and roles (incarnations are not looked at). */
+/* Returns true if IDs, URLs and roles are equal. Ignores the incarnations. */
 bool members_same_list(const struct members *left, const struct members *right);
 
 bool members_has_id(const raft_node_id *ids, size_t count, raft_node_id id);
 
-/* The ids alone, for the consensus module. */
+/* Extracts the IDs, for the consensus module. */
 void members_configuration(const struct members *members, struct raft_configuration *out_configuration);
 
-/* The way back: URLs and incarnations come from `known`, those of ids that it does not have from `also`. False: an id is in
- * neither, or there are more than RAFT_MEMBERS_MAX. */
+/* Reverses members_configuration. URLs and incarnations come from `known`, or from `also` for the IDs that `known` lacks.
+ * Returns false if an ID is in neither, or there are more than RAFT_MEMBERS_MAX. */
 bool members_of_configuration(const struct raft_configuration *configuration, const struct members *known,
                               const struct members *also, struct members *out_members);
 
-/* {"voters":[{"id":1,"url":"..","incarnation":".."}],"learners":[],"outgoing":[]}, the payload of a configuration entry.
- * While new voters catch up they are learners with "promote":true, "next":{"voters":[1,4],"learners":[]} says where that
- * leads and "joining":[4] lists the members that an abort removes. "removed":[{"id":5,"incarnation":".."}] lists former
- * members. From MEMBERS_PROFILE_LEVEL on, a member may have a profile, and a learner "unstarted":true and
- * "wants_vote":true. */
+/* Writes the payload of a configuration entry:
+ * {"voters":[{"id":1,"url":"..","incarnation":".."}],"learners":[],"outgoing":[]}. While new voters catch up, they are
+ * learners with "promote":true, "next":{"voters":[1,4],"learners":[]} is the target of the change, and "joining":[4] lists
+ * the members that an abort removes. "removed":[{"id":5,"incarnation":".."}] lists former members. From
+ * MEMBERS_PROFILE_LEVEL on, a member may have a profile, and a learner "unstarted":true and "wants_vote":true. */
 void members_write(const struct members *members, struct json_writer *writer);
-/* "voters", "learners" and "outgoing" alone, without the object's brackets; clients are not told incarnations. */
+/* Writes only "voters", "learners" and "outgoing", without the braces. Responses to clients omit the incarnations. */
 void members_write_lists(const struct members *members, bool incarnations, struct json_writer *writer);
 
 /* Reads what members_write wrote, from a peer or the disk: everything is checked (ids in range and different, URLs well
@@ -133,7 +134,7 @@ bool members_parse_list(const char *text, struct members *out_members, char *out
 /* True for an absolute http URL of a host and optional port, without path, query, user or trailing slash. IPv6 literals in
  * brackets are fine. */
 bool members_url_valid(const char *url, size_t size);
-/* The same as people write it: with one slash at the end, which is left out. False: it is none. */
+/* Copies a URL that a user has typed, without its trailing slash if it has one. Returns false if it is not valid. */
 bool members_url_read(const char *text, size_t size, char out_url[MEMBERS_URL_SIZE]);
 
 /* The advice for a new node that was given a list. The arguments are its ID and the URL of a member. */

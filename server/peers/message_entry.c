@@ -104,7 +104,8 @@ static bool read_type(struct json_span name, enum raft_entry_type *out_type) {
     return false;
 }
 
-/* Who the servers are must be clear before the entry is in the log: it is in effect from then on (§4.1). */
+/* Parses a configuration, or returns NULL. It must be valid before the entry is appended, because it takes effect at that
+ * moment (§4.1). */
 static struct raft_configuration *read_configuration(struct json_span value) {
     struct members members;
     if (!members_read(value, &members)) {
@@ -115,7 +116,7 @@ static struct raft_configuration *read_configuration(struct json_span value) {
     return configuration.voter_count > 0 ? memory_copy(&configuration, sizeof configuration) : NULL;
 }
 
-/* Puts the payload into an entry whose type is known. NULL: done. Else the field that is not as it must be is in
+/* Puts the payload into an entry whose type is known. Returns NULL, or else the error, with the invalid field in
  * `out_name`. */
 static const char *read_payload(const struct message_field *command, const struct message_field *configuration,
                                 struct buffer *body, struct raft_entry *entry, const char **out_name) {
@@ -143,7 +144,8 @@ static const char *read_payload(const struct message_field *command, const struc
     return NULL;
 }
 
-/* An entry that this program does not know must not get into its log: it could not do what the others do at that index. */
+/* Rejects an entry that this program does not know. It must not enter the log, because this node could not apply it as the
+ * others do. */
 static const char *read_cluster_entry(const struct message_field *command, struct buffer *body, struct raft_entry *entry,
                                       const char **out_name) {
     struct cluster_entry known;
@@ -158,7 +160,8 @@ static const char *read_cluster_entry(const struct message_field *command, struc
     return entry->session == 0 ? NULL : "is allowed only in command and session entries";
 }
 
-/* Time, stamp and origin (§6.3). NULL: done. Else the field that is not as it must be is in `out_name`. */
+/* Reads the time, the stamp and the origin (§6.3). Returns NULL, or else the error, with the invalid field in
+ * `out_name`. */
 static const char *read_origin(const struct origin *read, uint64_t time_ms, struct json_span stamp,
                                struct raft_entry *entry, const char **out_name) {
     struct origin origin = *read;

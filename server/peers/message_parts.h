@@ -1,4 +1,4 @@
-/* What the files of server/peers/message share: pieces of bodies that more than one kind of message has. */
+/* The parts of bodies that several kinds of message have, shared by the files server/peers/message*. */
 #ifndef RAFTD_MESSAGE_PARTS_H
 #define RAFTD_MESSAGE_PARTS_H
 
@@ -35,11 +35,11 @@ bool message_entries_check(struct message_entries *list, struct raft_entry_id pr
 
 void message_entries_free(const struct raft_entry *entries, size_t count);
 
-/* Reads a problem object. A code that is not known, or left out, is told by the status. Its outcome is unknown unless it
- * says rejected. */
+/* Reads a problem object. An unknown or missing code is derived from the status. The outcome is unknown unless it is
+ * "rejected". */
 bool message_problem_read(struct json_span object, unsigned status, struct problem *out_problem);
 
-/* Reads the array of a propose answer; the array of outcomes is the caller's to free, NULL when there are none. */
+/* Reads the outcomes in the response to a propose. The caller frees the array, which is NULL if there are none. */
 bool message_outcomes_read(struct json_span array, struct message_outcome **out_outcomes, size_t *out_count);
 /* Writes that array. Unlike message_outcome_write, which serves clients, it adds the causes. */
 void message_outcomes_write(const struct message_outcome *outcomes, size_t count, struct json_writer *writer);

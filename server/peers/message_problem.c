@@ -77,7 +77,7 @@ void message_outcomes_write(const struct message_outcome *outcomes, size_t count
     json_write_array_end(writer);
 }
 
-/* The nearest thing to say about an answer whose code this version does not know. */
+/* Returns the closest code for a response whose own code this version does not know. */
 static enum problem_code code_of_status(unsigned status) {
     switch (status) {
     case 307:
@@ -154,7 +154,7 @@ bool message_problem_read(struct json_span object, unsigned status, struct probl
     if (!message_field_read(object, fields, MESSAGE_FIELD_COUNT(fields), (struct message_place){0}, NULL)) {
         return false;
     }
-    /* "Never" is a promise that somebody must have made. */
+    /* A command counts as rejected only if the sender has stated that explicitly. */
     bool outcome_unknown = outcome.size == 0 || !json_string_is(outcome, "rejected");
     if (detail.size == 0) {
         problem_set(out_problem, read_code(code, status), outcome_unknown, "the answer was status %u without a detail",

@@ -1,4 +1,4 @@
-/* Requests in JSON: who speaks to whom, then the fields of the kind. */
+/* Requests in JSON: the sender and the receiver, and then the fields of the request's kind. */
 #include "server/peers/message_table.h"
 
 #include "server/base/memory.h"
@@ -54,7 +54,7 @@ static const struct message_row propose_rows[] = {
 /* AppendEntries has the most fields: 6 that all requests have, 6 required ones of its own, and its table. */
 enum { FIELDS_MAX = 6 + 6 + MESSAGE_FIELD_COUNT(append_rows) };
 
-/* What all requests begin with, and the table that is being made for one object. */
+/* The fields that all requests begin with, and the table that is being built for one object. */
 struct head {
     struct message_address address;
     raft_round round;
@@ -123,14 +123,14 @@ static bool read_origin(struct json_span object, struct message_place place, uin
     return what == NULL || message_field_refuse(out_problem, place, name, what);
 }
 
-/* It comes alone, with a level that this program knows. */
+/* Returns true for a valid request to raise the level: it is the only command, and this program knows the level. */
 static bool is_wish(const struct message_propose *propose, const struct origin *origin) {
     struct cluster_entry wish;
     return propose->count == 1 && origin->session == 0 && cluster_entry_read(propose->commands[0], &wish) &&
            wish.kind == CLUSTER_ENTRY_LEVEL;
 }
 
-/* Puts one in its place, behind all that came before it: each command has one origin. */
+/* Stores an origin at its position, which must follow all earlier ones, so that each command has only one. */
 static bool place_origin(struct message_propose *propose, struct message_place place, uint64_t next, uint64_t at,
                          bool raises, const struct origin *origin, struct problem *out_problem) {
     if (at < next || at >= propose->count) {
@@ -292,7 +292,8 @@ static void write_read_index(const struct message_request *request, struct json_
     json_write_member_uint64(writer, "timeout_ms", read->timeout_ms);
 }
 
-/* Only a probe leaves out what it does not know: any other request is for somebody, if perhaps for nobody here. */
+/* Writes a cluster ID or an incarnation. Only a probe omits one that is unknown. Any other request has a specific receiver,
+ * even if the node at that URL turns out to be another one. */
 static void write_whose(enum message_kind kind, const char *name, const char *id, struct json_writer *writer) {
     if (kind != MESSAGE_PROBE || id[0] != '\0') {
         json_write_member_text(writer, name, id);
@@ -357,7 +358,8 @@ static void add_field(struct head *head, const char *name, enum message_field_ty
         (struct message_field){.name = name, .type = type, .optional = optional, .out = out};
 }
 
-/* While a cluster forms, there is no cluster id yet, and a probe is what asks for the incarnation. */
+/* Adds the common fields. A probe may omit two: a forming cluster has no ID yet, and the probe's purpose is to get the
+ * receiver's incarnation. */
 static void add_head(struct head *head, enum message_kind kind) {
     bool forming = kind == MESSAGE_PROBE;
     enum message_field_type whose = forming ? MESSAGE_FIELD_DIGITS : MESSAGE_FIELD_WHOSE;
@@ -386,7 +388,8 @@ static bool read_fields(struct head *head, struct problem *out_problem) {
     return message_field_convert(head->fields, head->field_count, top, out_problem);
 }
 
-/* The entry before the first has index and term 0, every other has neither; and nobody's log is ahead of its term. */
+/* Checks that index and term are both 0, as before the first entry, or both positive. The entry's term must not exceed the
+ * request's, because no node's log is ahead of its term. */
 static bool check_entry_id(struct raft_entry_id id, raft_term term, const char *term_name, struct problem *out_problem) {
     if ((id.index == 0) != (id.term == 0)) {
         return message_field_refuse(out_problem, top, term_name, "must be 0 exactly when the index is 0");

@@ -16,7 +16,7 @@
 #include <string.h>
 
 enum {
-    CONNECTIONS_MAX = 1024, /* Kept open for the next request: 30 peers with some 20 requests under way each, and room. */
+    CONNECTIONS_MAX = 1024, /* Kept open for reuse: 30 peers with some 20 concurrent requests each, and a margin. */
     IDLE_EXCHANGES_MAX = 64 /* Kept for the next request; those beyond are freed. */
 };
 
@@ -24,7 +24,7 @@ struct peers {
     struct peers_options options;
     CURLM *multi;                     /* Owned. */
     char *token;                      /* Owned; NULL: none. */
-    uint64_t token_number;            /* One more with each token. */
+    uint64_t token_number;            /* Incremented for each new token. */
     struct curl_slist *json_headers;  /* Owned. */
     struct curl_slist *bytes_headers; /* Owned. */
     peers_answered answered;
@@ -37,13 +37,13 @@ struct peers {
     struct peers_exchange *unresolved; /* Owned; the queue of exchanges that wait for the first address of their host. */
     struct peers_exchange *last_unresolved;
     struct append_connections appends; /* For AppendEntries. */
-    struct curl_waitfd *waits;         /* What peers_wait looks at. Owned. */
+    struct curl_waitfd *waits;         /* Owned; the descriptors that peers_wait polls. */
     size_t waits_capacity;
     bool connecting; /* One more append connection is being made. */
     uint64_t last_ticket;
     struct peer_traffic traffic;
     bool running;
-    bool due; /* Something may have come, or is to set out: libcurl asks the system about each request when it runs. */
+    bool due; /* libcurl must run, because data may have arrived or a request is new. Each run polls all requests. */
 };
 
 static const struct peers_why name_not_resolved = {"name not resolved", PEERS_NO_NAME};
@@ -53,7 +53,7 @@ static uint64_t clock_ms(void) {
     return now_us(CLOCK_MONOTONIC) / 1000;
 }
 
-/* What can fail here fails for want of memory, or because this file breaks libcurl's rules. */
+/* Aborts on an error. These calls fail only for lack of memory, or if this file breaks libcurl's rules. */
 static void check(CURLMcode result) {
     if (result != CURLM_OK) {
         fatal_message_print("raftd: libcurl failed: %s\n", curl_multi_strerror(result));
@@ -211,7 +211,7 @@ static void post_by_exchange(struct peers *peers, struct peers_post *post) {
     exchange->token = post->token;
     exchange->kind = post->kind;
     exchange->to = post->to;
-    /* What the consensus module must expect twice anyway may be sent twice. */
+    /* The consensus module must tolerate duplicates of these anyway, so they may be sent twice. */
     bool repeatable = post->kind == MESSAGE_APPEND_ENTRIES || post->kind == MESSAGE_REQUEST_VOTE;
     struct buffer *body = message_body_join(&post->body);
     peers_exchange_post(exchange, post->url, peers->json_headers, body, body->data, body->size, repeatable,
@@ -337,7 +337,7 @@ static bool is_connection_costly(const struct peers *peers, const struct peers_e
     return peers_exchange_has_tls(exchange) && (peers->options.tls == NULL || peers->options.tls->authority == NULL);
 }
 
-/* Who answers AppendEntries is sent the next ones over a connection of their own. One at a time is made. */
+/* Opens a dedicated connection for AppendEntries to a peer that has responded to one. Opens only one at a time. */
 static void connect_append(struct peers *peers, const char *url, uint64_t to) {
     if (peers->connecting || !append_connections_wanted(&peers->appends, url, to)) {
         return;
@@ -500,7 +500,7 @@ static enum resolver_outcome classify_response(const struct message_answer *resp
     return is_intended ? RESOLVER_RESPONDED : RESOLVER_ABSENT;
 }
 
-/* Takes over the answer. */
+/* Parses a response, and reports it to the callback. Takes ownership of `text`. */
 static void report_answer(struct peers *peers, struct destination to, enum message_kind kind, uint64_t token,
                           unsigned status, char *text, size_t size) {
     struct json_span value;
@@ -690,7 +690,7 @@ static void run_exchanges(struct peers *peers) {
             take_append_connection(peers, exchange, result);
             continue;
         }
-        /* Out of libcurl's hands before the report: whoever is told may send the next request. */
+        /* Removes the handle from libcurl before the report, because the callback may send the next request. */
         stop(peers, exchange);
         report(peers, exchange, result);
         if (result == CURLE_OK && !exchange->is_connecting) {

@@ -1,11 +1,11 @@
-/* The other nodes over HTTP: libcurl's multi interface behind `struct transport`, turned by the reactor. Nothing blocks:
- * not a slow name look-up, not a dead host, not a peer that reads slowly; one peer's trouble delays no other.
+/* Sends requests to other nodes over HTTP: implements `struct transport` with libcurl's multi interface, which the reactor
+ * drives. Nothing blocks on a slow name lookup, a dead host or a peer that reads slowly, so one peer delays no other.
  *
  * Only a request to a name without any known address waits for a lookup (resolver.h).
  *
- * Redirects are not followed and the environment's proxies not used.
- * libcurl by itself would repeat a request when a reused connection dies: it does so only with what must be expected twice
- * anyway: AppendEntries, RequestVote, a snapshot's chunk without bytes, and gets.
+ * Redirects are not followed, and the environment's proxies are not used. By default, libcurl repeats a request if a reused
+ * connection dies. Here it may do so only for requests whose duplicates are harmless: AppendEntries, RequestVote, a
+ * snapshot's chunk without bytes, and GETs.
  *
  * AppendEntries mostly go over connections of their own (append_connections.h), as a write waits for them.
  *
@@ -26,9 +26,9 @@ struct peers;
 
 struct peers_options {
     uint32_t connect_timeout_ms; /* For a connection to be made, and for a name's first address. */
-    size_t answer_bytes_max;     /* A larger answer is BROKEN. */
+    size_t answer_bytes_max;     /* A larger response ends as TRANSPORT_BROKEN. */
     const struct tls_files *tls; /* https; NULL: http. Borrowed for the peers' life. */
-    bool tls_optional;           /* With it, http as well, as the URL says. */
+    bool tls_optional;           /* With `tls`, URLs with http are allowed too. */
 };
 
 /* The reasons for a failed request that the doctor distinguishes. Nodes exchange these numbers: add new ones at the end. */
@@ -52,18 +52,18 @@ struct peers_why {
 typedef void (*peers_got)(void *context, unsigned status, const char *body, size_t size, struct peers_why why);
 
 struct peers *peers_create(const struct peers_options *options);
-/* Ends all requests; those under way are reported to nobody. */
+/* Ends all requests. Those in progress get no callback. */
 void peers_destroy(struct peers *peers);
 
-/* The end of a message, told exactly once for each send and only inside peers_run. `answer` is borrowed for the call and
- * NULL unless answered. `why` is a few words ("connection refused"), empty when answered, never NULL. It may send, get and
- * cancel, but not run or destroy. */
+/* Reports the end of a message, exactly once for each send and only inside peers_run. `answer` is borrowed for the call,
+ * and is NULL if there was no response. `why` is a few words ("connection refused"), empty after a response, and never
+ * NULL. The callback may send, get and cancel, but not run or destroy. */
 typedef void (*peers_answered)(void *context, uint64_t token, enum transport_end end, const struct message_answer *answer,
                                const char *why);
 
-/* Where ends are reported. Set once, before the first send. */
+/* Sets the callback for the ends of messages. Call it once, before the first send. */
 void peers_attach(struct peers *peers, peers_answered answered, void *context);
-/* The token that all requests from now on carry (Authorization: Bearer); NULL for none. Copied. */
+/* Sets the token of all later requests (Authorization: Bearer); NULL for none. It is copied. */
 void peers_set_token(struct peers *peers, const char *token);
 struct transport peers_transport(struct peers *peers);
 /* Returns the counts of bytes. The caller adds the requests that this node receives, and its responses to them. */
@@ -78,8 +78,8 @@ bool peers_is_resolving(const struct peers *peers, const char *url);
 /* Returns true if lookups of the host in `url` are slow or fail, and writes a phrase such as "took 5 s". */
 bool peers_format_lookup_problem(const struct peers *peers, const char *url, char out_text[RESOLVER_PROBLEM_SIZE]);
 
-/* GET of `url` (whole), for what a node shows of others (/v1/cluster). `got` is called exactly once, in peers_run, unless
- * cancelled. */
+/* Sends a GET to the complete `url`, to collect information about other nodes (/v1/cluster). `got` is called exactly once,
+ * in peers_run, unless the request is cancelled. */
 uint64_t peers_get(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context);
 /* Like peers_get, but sends a POST with an empty object. */
 uint64_t peers_post_empty(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context);
@@ -90,7 +90,8 @@ void peers_cancel(struct peers *peers, uint64_t ticket);
 /* Waits until one of the peers' sockets, timers or `extra` descriptors is ready, or `timeout_ms` is over (curl_multi_poll).
  */
 void peers_wait(struct peers *peers, struct curl_waitfd *extra, unsigned extra_count, int timeout_ms);
-/* Moves on what peers_wait found ready, and reports ends. What was sent since the last call sets out now. */
+/* Serves the sockets that peers_wait found ready, and reports the requests that have ended. Starts those that were sent
+ * since the last call. */
 void peers_run(struct peers *peers);
 
 #endif

@@ -15,8 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A peer closes a connection that was idle for a minute. One that is about to be closed is not used again: a request that
- * meets the closing has an unknown end. */
+/* A peer closes a connection that was idle for a minute. A connection is not reused shortly before that, because a request
+ * that races with the close has an unknown outcome. */
 enum { IDLE_SECONDS_MAX = 30 };
 
 /* Time for which libcurl keeps the addresses that a request gave it. The request needs them again if it reconnects. */
@@ -42,8 +42,8 @@ static size_t give_body(char *to, size_t size, size_t count, void *context) {
     return taken;
 }
 
-/* libcurl sends a request again when a reused connection dies before the first byte of the answer, and rewinds the body for
- * that. But the peer may have acted on the first one: a command would be in the log twice. */
+/* Prevents libcurl from repeating a request. It rewinds the body to do so if a reused connection dies before the first byte
+ * of the response. But the peer may have processed the first request, and a command would then be in the log twice. */
 static int refuse_to_rewind(void *context, curl_off_t offset, int origin) {
     (void)context;
     (void)offset;
@@ -119,7 +119,7 @@ static void set_manners(CURL *handle, const struct peers_options *options) {
     check(curl_easy_setopt(handle, CURLOPT_NOSIGNAL, 1L));
 }
 
-/* The files are read for each new connection, so none lives for long; and none is a continuation of an earlier one. */
+/* The files are read for each new connection. So connections have a short lifetime, and never resume a TLS session. */
 static void set_tls(CURL *handle, const struct tls_files *files) {
     const struct tls_policy *policy = files->by_host ? tls_policy(files->source) : NULL;
     long minimum = policy != NULL && policy->version_min == 13 ? CURL_SSLVERSION_TLSv1_3 : CURL_SSLVERSION_TLSv1_2;
@@ -304,8 +304,9 @@ bool peers_exchange_is_unreachable(const struct peers_exchange *exchange, CURLco
     return sent == 0 && (result == CURLE_COULDNT_CONNECT || result == CURLE_OPERATION_TIMEDOUT);
 }
 
-/* A message without its body is none: as long as libcurl has asked for no byte of it, it surely did not arrive. Once it
- * has, or when there is no body, nobody can tell. Of a repeatable one it only counts that nobody is there now. */
+/* Classifies a failure. A message has no effect without its body, so it was certainly not delivered if libcurl has read no
+ * byte of that. Otherwise, or if there is no body, the outcome is unknown. A repeatable message counts as not sent only if
+ * the connection could not be opened. */
 enum transport_end peers_exchange_failure(const struct peers_exchange *exchange, CURLcode result) {
     if (exchange->repeatable) {
         return result == CURLE_COULDNT_CONNECT ? TRANSPORT_NOT_SENT : TRANSPORT_BROKEN;
@@ -347,7 +348,8 @@ static const char *why_not_trusted(const struct peers_exchange *exchange) {
                                      : "its certificate is not signed by an authority in --tls-ca";
 }
 
-/* A URL from before the cluster had TLS, or from when it had; or an answer in a version of HTTP that is none. */
+/* Explains an unsupported protocol. Either the URL is from before TLS was turned on or off, or the response has an invalid
+ * HTTP version. */
 static const char *why_not_spoken(const struct peers_exchange *exchange) {
     long asked = 0;
     const char *url = exchange->url;
@@ -361,7 +363,7 @@ static const char *why_not_spoken(const struct peers_exchange *exchange) {
 
 static const char no_tls[] = "no TLS connection: do both nodes have --tls-cert?";
 
-/* Of a connection that was new one side may speak TLS and the other not, which not every libcurl tells. */
+/* Explains a broken connection. If it was new, only one side may be using TLS, which not every libcurl reports. */
 static const char *why_broken(const struct peers_exchange *exchange, CURLcode result) {
     long begun = 0;
     curl_off_t shaken_us = 0;
@@ -414,8 +416,8 @@ struct peers_why peers_exchange_why(const struct peers_exchange *exchange, CURLc
     if (exchange->error != NULL && strstr(exchange->error, "alert") != NULL) { /* libcurl has no code for an alert. */
         return (struct peers_why){"it rejects the TLS handshake; its log has the reason", PEERS_FORBIDDEN};
     }
-    /* When a reused connection dies libcurl makes another one, before it finds that the body cannot be had again. What then
-     * goes wrong with that one is not what happened to the message. */
+    /* If a reused connection dies, libcurl opens another one before it finds that the body cannot be rewound. An error of
+     * that second connection does not describe what happened to the message. */
     bool is_first = exchange->body_taken == 0;
     return is_first && result == CURLE_COULDNT_CONNECT ? why_not_connected(exchange)
            : result == CURLE_OPERATION_TIMEDOUT
