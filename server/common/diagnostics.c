@@ -33,7 +33,7 @@ bool diagnostics_level_parse(const char *name, enum diagnostics_level *out_level
     return false;
 }
 
-/* -- Where lines go -- */
+/* -- Output -- */
 
 static void hand_on(const struct diagnostics *diagnostics, const char *line, size_t size) {
     if (diagnostics->writer != NULL) {
@@ -45,8 +45,8 @@ static void hand_on(const struct diagnostics *diagnostics, const char *line, siz
 
 /* -- Text -- */
 
-/* Appends `message` with control bytes as \xNN, so that nothing from outside can make a line look like two. Answers the
- * line's size. */
+/* Appends `message` with control bytes as \xNN, so that external input cannot forge a second line. Returns the line's new
+ * size. */
 static size_t append_escaped(char *line, size_t size, const char *message) {
     for (const char *at = message; *at != '\0'; at++) {
         unsigned char byte = (unsigned char)*at;
@@ -64,7 +64,7 @@ static size_t append_escaped(char *line, size_t size, const char *message) {
     return size;
 }
 
-/* Answers the line's size. */
+/* Formats a line as text, and returns its size. */
 static size_t text_line(char line[DIAGNOSTICS_LINE_MAX], const char *time, const char *level, const char *part,
                         const char *message) {
     int head = snprintf(line, DIAGNOSTICS_LINE_MAX, "%s %s %s ", time, level, part);
@@ -108,7 +108,7 @@ static char *json_line(const struct diagnostics *diagnostics, const char *time, 
 
 /* -- Writing -- */
 
-/* From malloc. */
+/* Returns the formatted line, which the caller frees. */
 static char *make_line(const struct diagnostics *diagnostics, enum diagnostics_level level, const char *part,
                        const char *message, size_t *out_size) {
     char time[UTC_TEXT_SIZE];
@@ -140,7 +140,7 @@ void diagnostics_write(const struct diagnostics *diagnostics, enum diagnostics_l
     free(line);
 }
 
-/* -- By a thread of their own, which has a copy of what it needs -- */
+/* -- Writing on a separate thread, which has its own copy of the settings -- */
 
 static bool write_line(void *context, const char *line, size_t size) {
     const struct diagnostics *own = context;

@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What was given for one row of the table. */
+/* The value that was given for one row of the table. */
 struct given {
     char *text; /* Owned; NULL: the default. */
     bool by_environment;
@@ -25,7 +25,7 @@ struct given {
 
 /* -- One value -- */
 
-/* As it was given. */
+/* Formats the option's name as the user has given it: as a flag or as a variable. */
 static void name_option(const struct option *option, const struct given *given, char out_name[COMMAND_LINE_VARIABLE_SIZE]) {
     if (given->by_environment) {
         command_line_variable("RAFTD", option->name, out_name);
@@ -181,7 +181,7 @@ static void clear_tls(struct options_tls *tls) {
     free(tls->client_key);
 }
 
-/* -- What belongs together -- */
+/* -- Options that depend on each other -- */
 
 static const struct given *given_for(const struct given *given, const char *name) {
     for (size_t i = 0; i < options_count; i++) {
@@ -196,14 +196,14 @@ static const struct given *given_for(const struct given *given, const char *name
 static void url_of_address(const struct options_address *address, bool tls, char out[MEMBERS_URL_SIZE]) {
     bool ipv6 = strchr(address->host, ':') != NULL;
     const char *scheme = tls ? "https" : "http";
-    /* A host that does not fit is cut, and what is left is no URL any more: the caller checks. */
+    /* A host that does not fit leaves no valid URL, which the caller checks. */
     int size = snprintf(out, MEMBERS_URL_SIZE, ipv6 ? "%s://[%s]:%u" : "%s://%s:%u", scheme, address->host, address->port);
     if (size < 0 || size >= MEMBERS_URL_SIZE) {
         out[0] = '\0';
     }
 }
 
-/* Nodes that find each other: who and where this one is may be found out later (server/bootstrap/discover_self.h). */
+/* Validates --discover. This node's ID and URL may be determined later (server/bootstrap/discover_self.h). */
 static bool settle_discover(const struct given *given, struct options *options, struct options_message *out_message) {
     struct options_address address;
     if (given_for(given, "expect")->text == NULL) {
@@ -235,7 +235,8 @@ static bool settle_discover(const struct given *given, struct options *options, 
     return true;
 }
 
-/* This node's URL: as given, as listed, or made of the address it listens on; where two of them speak they say the same. */
+/* Sets this node's URL from --advertise, from --cluster, or else from the listen address. If the first two are both given,
+ * they must agree. */
 static bool settle_advertise(const struct given *given, struct options *options, struct options_message *out_message) {
     bool listed = given_for(given, "cluster")->text != NULL;
     bool joins = options->join_url[0] != '\0';
@@ -300,7 +301,7 @@ static bool settle_advertise(const struct given *given, struct options *options,
     return true;
 }
 
-/* Nodes speak TLS with each other when they do with clients: there is one port. */
+/* Validates the options for TLS. Peers and clients share one port, so either both use TLS or neither does. */
 static bool settle_tls(const struct options *options, struct options_message *out_message) {
     bool tls = options->tls_cert != NULL;
     if (tls != (options->tls_key != NULL) || (options->tls_ca != NULL && !tls)) {

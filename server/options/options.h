@@ -78,11 +78,11 @@ struct options {
                                              client_url then. */
     char client_url[MEMBERS_URL_SIZE];
     char *data_dir;                  /* Owned. */
-    struct members cluster;          /* Of a node alone: itself; with --join empty. */
+    struct members cluster;          /* For a single node, only itself; empty with --join. */
     bool has_list;                   /* `cluster` was given, and is no default. */
     char join_url[MEMBERS_URL_SIZE]; /* Empty: not given. */
     char *discover;                  /* Owned; NULL: not given. HOST:PORT. */
-    uint64_t expect;                 /* There when discover is. */
+    uint64_t expect;                 /* Set whenever `discover` is. */
     bool dry_run;
     bool learner;
     bool replace;
@@ -97,13 +97,13 @@ struct options {
     uint64_t backup_keep;
     enum diagnostics_level log_level;
     bool log_json;
-    char *token_file; /* Owned; NULL: nobody is asked who they are. */
+    char *token_file; /* Owned; NULL: clients are not authenticated. */
     bool tokens_optional;
     char *audit_log; /* Owned; NULL: none. */
     bool audit_writes;
     char *tls_cert; /* Owned; NULL: no TLS. */
-    char *tls_key;  /* Owned; there when tls_cert is. */
-    char *tls_ca;   /* Owned; NULL: nodes show no certificates of theirs. */
+    char *tls_key;  /* Owned; set whenever `tls_cert` is. */
+    char *tls_ca;   /* Owned; NULL: nodes present no client certificates. */
     bool tls_optional;
     bool prefer_http2;
     bool insecure;
@@ -123,7 +123,7 @@ enum options_end {
     OPTIONS_HELP,    /* --help was given. */
     OPTIONS_SUMMARY, /* -h was given to raftd itself. */
     OPTIONS_VERSION, /* --version was given. */
-    OPTIONS_WRONG    /* *out_message says in one line what is wrong, naming the option or variable. */
+    OPTIONS_WRONG    /* *out_message has the error in one line, which names the option or variable. */
 };
 
 struct options_message {

@@ -1,4 +1,4 @@
-/* The table of all options (server/options/options.h): their names, bounds, defaults and what --help says of them. */
+/* The table of all options (server/options/options.h): their names, bounds, defaults and help texts. */
 #ifndef RAFTD_OPTIONS_TABLE_H
 #define RAFTD_OPTIONS_TABLE_H
 
@@ -23,7 +23,8 @@ enum option_kind {
     OPTION_LIST
 };
 
-/* Where a value ends up. The field of a duration is a uint32_t, that of a number or a size a uint64_t. */
+/* An option, and the field that stores its value. The field of a duration is a uint32_t, that of a number or a size a
+ * uint64_t. */
 struct option {
     const char *name; /* Without the dashes. */
     const char *value_name;

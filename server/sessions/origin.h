@@ -1,10 +1,10 @@
-/* Where a proposal comes from (§6.3), as it travels from the door to the leader, in its log entry and to the table of what
- * has been answered (server/sessions/sessions.h): plain, numbered in a session, or with an idempotency key; or it is no
- * command but opens or closes a session.
+/* The origin of a proposal (§6.3). It travels from the API to the leader, into the log entry, and to the table of responses
+ * (server/sessions/sessions.h). A proposal is plain, is numbered in a session, or has an idempotency key. Or it is not a
+ * command, but opens or closes a session.
  *
- * A key is 1 to SESSIONS_KEY_SIZE_MAX printable ASCII characters. On its way it is kept as a JSON string, quotes included,
- * like commands are: entries and messages then carry it as it is, and its bytes lie in the buffer of the message that
- * brought it. Only the applier decodes it.
+ * A key is 1 to SESSIONS_KEY_SIZE_MAX printable ASCII characters. Like a command, it is kept as JSON, including its quotes.
+ * So entries and messages carry it unchanged, and its bytes lie in the buffer of the message that brought it. Only the
+ * applier decodes it.
  *
  * From ORIGIN_OWNER_LEVEL on, a session may have an owner. All its entries then have a key that begins with
  * ORIGIN_OWNER_LABEL and names that owner. For any other client, the session does not exist. */
@@ -32,7 +32,7 @@ struct origin_key {
     char bytes[ORIGIN_KEY_WRITTEN_MAX];
 };
 
-/* Of a command that may be applied twice if it is sent twice. */
+/* Returns the origin of a command that may be applied twice if it is sent twice. */
 struct origin origin_plain(void);
 bool origin_is_plain(const struct origin *origin);
 
@@ -43,18 +43,18 @@ uint64_t origin_owner(struct json_span key);
 /* Returns the number under which the table keeps the origin's session at log index `index`; 0 if it has no session. */
 uint64_t origin_session_id(const struct origin *origin, uint64_t index);
 
-/* Does it make sense? NULL: it does. Else what is wrong with the field *out_name: "needs a session", ... */
+/* Returns NULL if the origin is valid. Otherwise returns the error of the field `*out_name`, such as "needs a session". */
 const char *origin_check(const struct origin *origin, const char **out_name);
 
 /* True for 1 to SESSIONS_KEY_SIZE_MAX printable ASCII characters. */
 bool origin_is_key(const char *bytes, size_t size);
-/* As a JSON string; the characters are those of a key. */
+/* Encodes a valid key as a JSON string. */
 struct origin_key origin_write_key(const char *bytes, size_t size);
-/* Makes `out_origin` that of a command with a key, and copies both into one buffer, which the entry will keep: the command
- * is in there then. The reference is the caller's. */
+/* Sets `out_origin` for a command with a key. Copies both into one buffer for the entry to keep, and points `inout_command`
+ * into it. Returns the buffer, whose reference the caller owns. */
 struct buffer *origin_with_key(const char *key, size_t key_size, struct json_span *inout_command,
                                struct origin *out_origin);
-/* The characters of a key whose origin was checked. */
+/* Decodes the key of an origin that was checked. */
 struct origin_key origin_read_key(struct json_span key);
 
 /* Returns the origin as the table needs it at log index `index`, without a time. It borrows the key from `out_key`. */
@@ -70,11 +70,12 @@ static inline struct sessions_origin origin_decode(const struct origin *origin, 
                                     .key_size = out_key->size};
 }
 
-/* The origin of an entry, borrowed from it; and the other way round: all fields of the entry but bytes, buffer and time. */
+/* Convert between an entry and its origin, which borrows from the entry. origin_to_entry sets all fields but the bytes, the
+ * buffer and the time. */
 struct origin origin_of_entry(const struct raft_entry *entry);
 void origin_to_entry(const struct origin *origin, struct raft_entry *entry);
 
-/* The members that tell it, those that are there: "session", "seq", "idempotency_key". */
+/* Writes those of "session", "seq" and "idempotency_key" that the origin has. */
 void origin_write_members(const struct origin *origin, struct json_writer *writer);
 
 /* Returns the session, or a hash of the idempotency key, or 0 if the origin has neither. Two origins may have the same. */
