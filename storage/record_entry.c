@@ -8,9 +8,10 @@
 #include <string.h>
 
 enum {
-    ENTRY_VERSION = 2,   /* Version 1, whose entries have no origin, is still read. */
-    CLUSTER_VERSION = 3, /* A cluster entry; otherwise like 2. With its own version, older programs report a newer format.
-                            An unknown type would look like corruption to them. */
+    ENTRY_VERSION = 2, /* Version 1, whose entries have no origin, is still read. */
+    /* A cluster entry; otherwise like 2. With its own version, older programs report a newer format. They would report an
+     * unknown type as corruption. */
+    CLUSTER_VERSION = 3,
     CLUSTER_TYPE = 5,
     RUN_VERSION = 4,    /* Several entries, each in version 2 or 3. */
     PACKED_VERSION = 5, /* Like 4, but the bytes after the count are packed. */

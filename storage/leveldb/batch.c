@@ -7,7 +7,7 @@
 
 enum {
     KEPT_BYTES = 1 << 20,   /* Memory beyond this is given back after the first batch that did not need it. */
-    RUN_BYTES_MAX = 1 << 16 /* Of entries in one record. Who reads one of them reads all. */
+    RUN_BYTES_MAX = 1 << 16 /* The limit for the entries in one record. Reading one of them reads all. */
 };
 
 struct batch *batch_create(void) {
@@ -46,7 +46,7 @@ static void put(struct batch *batch, struct record_key key, const char *value, s
     batch->batch_bytes += key.size + size;
 }
 
-/* How many entries from `first` on go into one record, and the room that they need. */
+/* Returns how many entries from `first` on go into one record, and sets the bytes that they need. */
 static size_t run_length(const struct storage_write *write, size_t first, size_t *out_room) {
     size_t length = 0;
     *out_room = 0;
@@ -127,7 +127,7 @@ struct record_newest_write batch_next_write(uint64_t number, const struct storag
 void batch_fill(struct batch *batch, const struct storage_write *write, const struct storage_state *before,
                 const struct storage_state *after, struct record_newest_write newest) {
     begin(batch);
-    /* What the truncation or replacement removes; new entries come under some of these keys again. */
+    /* Deletes the entries that the truncation or replacement removes. New entries reuse some of these keys. */
     for (raft_index index = after->last.index - write->entry_count + 1; index <= before->last.index; index++) {
         delete_key(batch, record_entry_key(index));
         if (before->sequential) {

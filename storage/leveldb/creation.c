@@ -64,7 +64,7 @@ static enum storage_error creation_make(const struct directory *directory, raft_
     if (error != STORAGE_OK) {
         return error;
     }
-    /* Ours, not LevelDB's, because LevelDB would let everybody read it. */
+    /* LevelDB would make the directory readable for all users, so it is created here. */
     if (mkdir(directory->database_path, 0700) != 0 && errno != EEXIST) {
         return failed(directory, DIRECTORY_DATABASE, out_message);
     }

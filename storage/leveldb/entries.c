@@ -29,7 +29,7 @@ bool entries_seek_fact(leveldb_iterator_t *iterator, enum record_kind kind) {
     return leveldb_iter_valid(iterator) && entries_key_kind(iterator, &(raft_index){0}) == kind;
 }
 
-/* What the log begins after, {0,0} when it is whole. Moves the iterator. */
+/* Finds the entry after which the log begins, or {0,0} if it was never compacted. Moves the iterator. */
 static enum storage_error find_base(leveldb_iterator_t *iterator, struct raft_entry_id *out_base,
                                     struct storage_message *out_message) {
     *out_base = (struct raft_entry_id){.index = 0};
@@ -98,12 +98,12 @@ struct passing {
     struct storage_message *message;
 };
 
-/* Does a record that begins with this entry follow? The first one may begin earlier. */
+/* Returns true if a record that begins at `begin` is the next one. The first record may begin earlier. */
 static bool is_next(const struct passing *passing, raft_index begin) {
     return begin == passing->expected || (begin < passing->expected && passing->expected == passing->first);
 }
 
-/* One record, of one entry or of several. */
+/* Visits one record, which has one entry or several. */
 static enum storage_error pass(struct passing *passing, raft_index last, const char *value, size_t size) {
     struct record_entries entries = {.unpacked = NULL};
     struct raft_entry entry = {.size = 0};
@@ -129,7 +129,7 @@ static enum storage_error pass(struct passing *passing, raft_index last, const c
  * a value it tries less often. */
 enum { RELEASE_BYTES = 1 << 20, RELEASE_RETRY_BYTES = 16 << 20 };
 
-/* The loop of entries_visit; what the iterator itself says is looked at by the caller. */
+/* Runs the loop of entries_visit. The caller checks the iterator's own status. */
 static enum storage_error visit(leveldb_iterator_t *iterator, struct passing *passing) {
     size_t bytes_until_release = RELEASE_BYTES;
     for (entries_seek(iterator, passing->first); leveldb_iter_valid(iterator); entries_next(iterator, passing->expected)) {
@@ -155,8 +155,8 @@ static enum storage_error visit(leveldb_iterator_t *iterator, struct passing *pa
 enum storage_error entries_visit(const struct database *database, raft_index first,
                                  bool (*each)(void *context, const struct raft_entry *entry), void *context,
                                  struct storage_message *out_message) {
-    /* The base is read by the same iterator, so it is of the same moment: with an older one an entry that was compacted
-     * away in between would look lost. */
+    /* The same iterator reads the base, so both are from one moment. With an older base, an entry that was compacted in
+     * between would seem lost. */
     leveldb_iterator_t *iterator = leveldb_create_iterator(database->handle, database->verified);
     struct raft_entry_id base;
     enum storage_error error = find_base(iterator, &base, out_message);
@@ -169,7 +169,7 @@ enum storage_error entries_visit(const struct database *database, raft_index fir
         passing.expected = passing.first;
         error = visit(iterator, &passing);
     }
-    /* First of all: what could not be read looks missing. */
+    /* The iterator's error takes precedence, because an unreadable entry seems to be missing. */
     enum storage_error end = database_end_of_loop(iterator, out_message);
     leveldb_iter_destroy(iterator);
     return end != STORAGE_OK ? end : error;

@@ -1,4 +1,4 @@
-/* The log's entries in LevelDB, in order, as of one moment: whatever is written or removed meanwhile. */
+/* Reads the log's entries from LevelDB, in order and as of one moment, regardless of concurrent writes and removals. */
 #ifndef RAFTD_ENTRIES_H
 #define RAFTD_ENTRIES_H
 
@@ -9,13 +9,14 @@
 /* Begins the message about a record that a newer version wrote. */
 #define ENTRIES_TOO_NEW "the store cannot be read"
 
-/* Calls `each` with every entry from `first` on, or from the first behind the base when that is later, until it answers
- * false or the log ends. STORAGE_DAMAGED when one is missing or not as it was written. */
+/* Calls `each` with every entry from `first` on, or from the first after the base if that is later, until it returns false
+ * or the log ends. Returns STORAGE_DAMAGED if an entry is missing or corrupt. */
 enum storage_error entries_visit(const struct database *database, raft_index first,
                                  bool (*each)(void *context, const struct raft_entry *entry), void *context,
                                  struct storage_message *out_message);
 
-/* The first entry of the record that `index` shares with later ones; 0: it shares none with them. */
+/* Sets `out_first` to the first entry of the record that `index` shares with later entries, or to 0 if it shares none with
+ * them. */
 enum storage_error entries_shared(const struct database *database, raft_index index, raft_index *out_first,
                                   struct storage_message *out_message);
 
@@ -34,7 +35,7 @@ void entries_next(leveldb_iterator_t *iterator, raft_index index);
 enum storage_error entries_last_id(const leveldb_iterator_t *iterator, raft_index last, struct raft_entry_id *out_id,
                                    struct storage_message *out_message);
 
-/* Verdicts on records: `name` of one that is not as it was written, and on a key that none has. */
+/* These report a corrupt record, which `name` describes, and a key that belongs to no kind of record. */
 enum storage_error entries_bad_record(const char *name, enum record_error error, struct storage_message *out_message);
 enum storage_error entries_unknown_key(struct storage_message *out_message);
 

@@ -37,24 +37,25 @@
 #include <unistd.h>
 
 enum {
-    RELEASE_AFTER_BYTES = 16 << 20, /* Of reading for followers; giving memory back costs a tenth of a millisecond. */
+    /* Bytes read for followers between two releases of memory, each of which takes 0.1 ms. */
+    RELEASE_AFTER_BYTES = 16 << 20,
     VISIT_RELEASE_BYTES = 64 << 20, /* The same for a visit of the whole log: 64 mapped tables may have 500 MB. */
     RELEASE_BYTES_MIN = 1 << 20,    /* Fewer bytes are not worth a search for the mapped tables. */
     WRITES_PER_CHECK = 1024,        /* Between two checks of the size of LevelDB's LOG, unless the base moves. */
     DROP_WAIT_US = 100000,          /* Longest wait for readers before tables are dropped. */
-    TRIES = 3                       /* Of a write that has no room, with LevelDB opened anew between them. */
+    TRIES = 3                       /* Attempts of a write that lacks space. LevelDB is reopened between them. */
 };
 
 struct leveldb_store {
     struct storage storage;
     struct directory *directory;
     raft_node_id node_id;
-    void (*log)(void *context, const char *line); /* What was mended; NULL: nobody is told. */
+    void (*log)(void *context, const char *line); /* Reports repairs; may be NULL. */
     void *log_context;
-    struct database *database; /* NULL when it could not be opened anew. */
-    pthread_rwlock_t lock;     /* Who writes takes it to open LevelDB anew, all others to use it. */
+    struct database *database; /* NULL if it could not be reopened. */
+    pthread_rwlock_t lock;     /* Held for writing to reopen LevelDB, and for reading by the other threads that use it. */
     struct batch *batch;
-    char *real_path; /* Owned; of LevelDB's directory, as /proc tells it. NULL when it could not be found out. */
+    char *real_path; /* Owned; the path of LevelDB's directory as /proc shows it. NULL if it is unknown. */
     struct new_names names;
     struct space space;
     char lost[STORAGE_FILE_NAME_SIZE]; /* A file of LevelDB that is missing or truncated; the writing thread's. */
@@ -62,9 +63,9 @@ struct leveldb_store {
     int floor;                         /* Descriptor of the file, -1 before it is open. */
     uint64_t writes;                   /* Since the store was opened. */
     bool needs_reopen;                 /* LevelDB's LOG and MANIFEST are to be replaced as soon as the lock is free. */
-    uint64_t number;                   /* Of the newest write. */
+    uint64_t number;                   /* The number of the newest write. */
     struct log_window recent;          /* Covers more entries than LevelDB's write buffer holds. */
-    _Atomic raft_index base_on_disk;   /* storage.state.base's, for storage_compact beside a write. */
+    _Atomic raft_index base_on_disk;   /* A copy of storage.state.base.index, for storage_compact during a write. */
 };
 
 static struct leveldb_store *self(struct storage *storage) {
@@ -100,7 +101,7 @@ static void release_memory(const struct leveldb_store *store) {
     }
 }
 
-/* As entries_visit; beside writes. */
+/* Like entries_visit, but may run concurrently with writes. */
 static enum storage_error visit_entries(struct leveldb_store *store, raft_index first,
                                         bool (*visit)(void *context, const struct raft_entry *entry), void *context,
                                         struct storage_message *out_message) {
@@ -163,7 +164,8 @@ static bool lacks_room(enum storage_error error, const struct storage_message *m
     return error == STORAGE_FAILED && failure_lacks_room(message);
 }
 
-/* Batch, names, floor: in this order, because each says that the one before is on disk. */
+/* Writes the batch, syncs the names, and writes the floor. The order matters, because each step implies that the previous
+ * one is on disk. */
 static enum storage_error put_on_disk(struct leveldb_store *store, const struct floor *floor,
                                       struct storage_message *out_message) {
     char *text = database_append(store->database, store->batch->batch, store->batch->batch_bytes);
@@ -301,7 +303,8 @@ static enum storage_error cycle_database(struct leveldb_store *store, bool drops
     return error;
 }
 
-/* Where there is no room the reserve is for such a write; others that fail leave unknown what LevelDB holds. */
+/* Like put_on_disk, but if space is lacking, frees the reserve and retries. Other failures are not retried, because they
+ * leave LevelDB's contents unknown. */
 static enum storage_error put_with_reserve(struct leveldb_store *store, const struct floor *floor,
                                            struct storage_message *out_message) {
     enum storage_error error = put_on_disk(store, floor, out_message);
@@ -541,7 +544,7 @@ static const struct store_operations operations = {.close = leveldb_store_close,
                                                    .gather = leveldb_store_gather,
                                                    .size_bytes = leveldb_store_size_bytes};
 
-/* What LevelDB holds against the two files beside it; of `floor` the commit index is taken over. */
+/* Compares LevelDB's contents with the files `identity` and `floor`. Takes the commit index from `floor`. */
 static enum storage_error check_against_files(const struct leveldb_store *store, const struct storage_identity *identity,
                                               struct floor *found, struct storage_message *out_message) {
     const struct storage_identity *stored = &store->storage.state.identity;
@@ -557,7 +560,7 @@ static enum storage_error check_against_files(const struct leveldb_store *store,
     return readable ? floor_check(&floor, found, out_message) : STORAGE_OK;
 }
 
-/* Opens LevelDB and the files beside it and believes none before it is checked. */
+/* Opens LevelDB and the files beside it, and checks each before it is used. */
 static enum storage_error open_parts(struct leveldb_store *store, const struct storage_identity *identity,
                                      struct recovery_repairs *repairs, struct storage_message *out_message) {
     enum storage_error error = salvage_install(store->directory, out_message);

@@ -19,11 +19,11 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* How far a section was read. */
+/* The read position in a section. */
 struct cursor {
     uint64_t frame; /* Where the bytes of the current frame begin. */
-    uint32_t size;  /* How many they are; 0 before the first frame. */
-    uint32_t at;    /* How many of them were read. */
+    uint32_t size;  /* The size of the current frame; 0 before the first. */
+    uint32_t at;    /* The bytes of it that were read. */
     uint64_t next;  /* Where the next frame begins. */
     bool has_ended;
 };
@@ -36,7 +36,7 @@ struct snapshot_file {
     char buffer[SNAPSHOT_FORMAT_FRAME_MAX];
 };
 
-/* Takes the blob; NULL: it could not be opened, errno says why. */
+/* Checks the blob, and takes ownership of it. `blob` is NULL if it could not be opened, and errno then has the reason. */
 static enum storage_error open_blob(struct snapshot_blob *blob, const char *name, const struct storage_snapshot *expected,
                                     enum snapshot_versions versions, struct snapshot_file **out_file,
                                     struct storage_message *out_message) {

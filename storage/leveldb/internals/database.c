@@ -16,9 +16,9 @@
 enum {
     /* Held in memory before it becomes a table: what an idle node keeps resident, and how much log a start replays. */
     WRITE_BUFFER_BYTES = 4 << 20,
-    WRITE_BUFFER_STEP_BYTES = 512 << 10, /* Less for one node than for the one before, */
-    WRITE_BUFFER_SIZES = 4,              /* until it begins anew. */
-    OPEN_FILES = 74,                     /* LevelDB's least: ten of its own and 64 tables. */
+    WRITE_BUFFER_STEP_BYTES = 512 << 10, /* Each node's buffer is this much smaller than the previous node's. */
+    WRITE_BUFFER_SIZES = 4,              /* The number of sizes, after which they repeat. */
+    OPEN_FILES = 74,                     /* LevelDB's minimum: ten files of its own, and 64 tables. */
     BLOCK_BYTES = 16 << 10,  /* Entries are read in order, so large blocks cost nothing and keep the index small. */
     CACHE_BYTES = 256 << 10, /* Tables are mapped; the cache only serves what could not be. */
     AMPLE_MEMORY_BYTES = 128 << 20,
@@ -63,15 +63,15 @@ static leveldb_options_t *make_options(leveldb_cache_t *cache, bool is_new, raft
     return options;
 }
 
-/* LevelDB takes a listing of the directory that breaks off for the end of it, and then misses files that are there. It
- * names one of them. */
+/* Returns true if a file that LevelDB reports as missing exists. LevelDB mistakes an interrupted listing of the directory
+ * for a complete one, and its error names one of the files that it has missed. */
 static bool is_there_after_all(const char *text) {
     static const char naming[] = "missing files; e.g.: ";
     const char *found = strstr(text, naming);
     return found != NULL && access(found + sizeof naming - 1, F_OK) == 0;
 }
 
-/* LevelDB tells its errors as text; the text begins with the kind. */
+/* Classifies an error of opening. LevelDB reports errors as text, which begins with the kind. */
 static enum storage_error open_error(const char *path, const char *text, struct storage_message *out_message) {
     if (strncmp(text, "IO error: lock ", 15) == 0) {
         return failure_tell(out_message, STORAGE_LOCKED, "%.200s is in use by another process (%.200s)", path, text);
@@ -274,8 +274,8 @@ enum storage_error database_remove(const char *path, struct storage_message *out
     return error;
 }
 
-/* A call that fails (no descriptors, a bad cable) is no reason to wipe anything. LevelDB says "Invalid argument" itself, of
- * a place outside a table, which only damage leads to. */
+/* Returns true if a system call has failed (no descriptors, a bad cable), which is no reason to wipe anything. "Invalid
+ * argument" does not count: LevelDB itself reports it for an offset outside a table, which only damage causes. */
 static bool is_call_failed(const char *text) {
     return strncmp(text, "IO error", 8) == 0 && strstr(text, strerror(EINVAL)) == NULL;
 }

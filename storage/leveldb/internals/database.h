@@ -1,4 +1,4 @@
-/* LevelDB as this room uses it: opened for a log (few readers, one writer, every batch synced), its errors as ours. */
+/* Opens LevelDB with the settings for a log (few readers, one writer, every batch synced), and translates its errors. */
 #ifndef RAFTD_DATABASE_H
 #define RAFTD_DATABASE_H
 
@@ -22,7 +22,7 @@ struct database {
     leveldb_t *handle;
     leveldb_options_t *options;
     leveldb_cache_t *cache;
-    leveldb_readoptions_t *verified; /* Every block's checksum is looked at; nothing is put into the cache. */
+    leveldb_readoptions_t *verified; /* Verifies every block's checksum, and does not fill the cache. */
     leveldb_writeoptions_t *synced;
     size_t buffer_bytes;    /* LevelDB writes a table when it holds more in memory. */
     raft_index removed;     /* removal_run has deleted the entries up to this index. Only its thread uses it. */
@@ -33,23 +33,23 @@ struct database {
     struct zeros_ahead reserve; /* In the log, under `writing`. */
     struct log_scan scan;       /* Under `writing`. */
     uint64_t unscanned_writes;  /* Writes since `scan` or since the last flush; under `writing`. */
-    char *failure;              /* What the first write that failed said, under `writing`; owned, NULL: none has. */
+    char *failure;              /* Owned; the error of the first failed write, or NULL. Under `writing`. */
 };
 
 /* Returns true if the loaded LevelDB is a version for which the assumptions in README.md have been tested. */
 bool database_is_tested(void);
 
-/* Opens what is at `path`; with `is_new`, makes it, and what is there already is an error. The node's id only decides when
- * LevelDB writes its tables: not when the other members' do. */
+/* Opens the database at `path`. With `is_new`, creates it, and fails if it exists. `node_id` only staggers the times at
+ * which the members write their tables. */
 enum storage_error database_open(const char *path, bool is_new, raft_node_id node_id, struct database **out_database,
                                  struct storage_message *out_message);
 void database_close(struct database *database); /* NULL is a no-op. */
 
-/* Puts the batch into LevelDB, synced. NULL: it is on disk; else why not, for leveldb_free.
+/* Writes and syncs the batch. Returns NULL once it is on disk, or else the error, which the caller frees with leveldb_free.
  *
- * One write at a time, of any thread, and none after one that failed: a part of its record may stand in LevelDB's log, and
- * LevelDB would put the next one behind it, where no start finds it. Later writes say what the first one said, until the
- * database is opened anew, which cuts that part off. */
+ * Any thread may call it, and writes run one at a time. None follows a failed write: a part of its record may be in
+ * LevelDB's log, and recovery would not find a record behind that. Later writes return the first error until the database
+ * is reopened, which cuts that part off. */
 char *database_write(struct database *database, leveldb_writebatch_t *batch);
 
 /* Same as database_write, for a batch that nothing depends on. Returns false if it fails. It is synced anyway: a power
@@ -64,7 +64,8 @@ bool database_delete_pair(struct database *database, struct record_key first, st
  * between large batches: LevelDB's thread writes tables first, and would otherwise never get to its merges. */
 char *database_append(struct database *database, leveldb_writebatch_t *batch, size_t bytes);
 
-/* Before a write, when the file system has plenty of room: it, and those that follow, are cheaper then (zeros_ahead.h). */
+/* Preallocates space in LevelDB's log, which makes the next writes cheaper (zeros_ahead.h). Call it before a write if the
+ * file system has plenty of space. */
 void database_reserve(struct database *database);
 
 /* Makes LevelDB write its buffer to a table and delete obsolete files, and waits for that. Runs concurrently with writes,
@@ -82,17 +83,17 @@ uint64_t database_measure(const struct database *database, struct record_key fir
 /* Returns true if a write has failed, and its error in `out_message` unless that is NULL. */
 bool database_has_failed(struct database *database, struct storage_message *out_message);
 
-/* Removes LevelDB's files at `path`, and only those; nothing there is fine. */
+/* Removes LevelDB's files at `path`, and no others. Succeeds if there are none. */
 enum storage_error database_remove(const char *path, struct storage_message *out_message);
 
-/* What a loop over an iterator ended with: without this a damaged table looks like the end of the data. */
+/* Returns the iterator's status after a loop. Without this check, a damaged table would pass for the end of the data. */
 enum storage_error database_end_of_loop(const leveldb_iterator_t *iterator, struct storage_message *out_message);
 
 /* LevelDB maps its tables and keeps up to 64 of them mapped: after the log was read once, a hundred megabytes of it count
  * as memory of this process. This gives the pages back, but only with a tested version. */
 
-/* Asks the kernel to page out what is mapped of the files in `directory` (a real path). Harmless at any time and beside any
- * thread: contents do not change, and what is needed again is read again. */
+/* Makes the kernel page out the mapped parts of the files in `directory` (a real path). It is safe at any time and beside
+ * any thread: the contents do not change, and pages are read again when they are needed. */
 void resident_release(const char *directory);
 /* Releases the pages of the mapped table that precede `pinned`, and leaves them in the page cache for the next reader.
  * `pinned` is the current value of an iterator, which keeps the table mapped. Returns false if it is not in a table. */

@@ -1,14 +1,14 @@
-/* Which MANIFEST counts, after a loss of power.
+/* Chooses the valid MANIFEST after a power failure.
  *
- * When it opens, LevelDB writes a new MANIFEST, syncs it, renames CURRENT to name it and removes the logs, the tables and
- * the MANIFEST that only the old one needs. It leaves the order in which these names reach the disk to the file system, and
- * nobody writes to the store before they have (new_names in file.h). So whenever a MANIFEST newer than that of CURRENT is
- * there with all its files, it says the same as the old one did, or all that is left: it is taken, and CURRENT put right.
- * One that lacks some was being written: it is removed, because LevelDB would leave it there and use the numbers of its
- * files again.
+ * When LevelDB opens, it writes and syncs a new MANIFEST, and renames CURRENT to point to it. It then removes the old
+ * MANIFEST, and the logs and tables that only that one needs. The file system decides in which order these names reach the
+ * disk, and the store gets no write until all have (new_names in file.h). So if a MANIFEST is newer than that of CURRENT
+ * and has all its files, it is equivalent to the old one, or is all that is left. It is chosen, and CURRENT is corrected.
+ * If it lacks a file, it was still being written. It is removed, because LevelDB would leave it there and reuse the numbers
+ * of its files.
  *
- * Each record of a MANIFEST is on disk before the next is begun, and what it makes needless is removed after that. So at
- * most the last record is torn, or there without the name of a table that it speaks of: then it is cut off. */
+ * Each record of a MANIFEST is on disk before the next is begun, and before the files that it makes obsolete are removed.
+ * So only the last record can be torn, or refer to a table whose name is not on disk. It is then cut off. */
 #ifndef RAFTD_MANIFEST_CHOICE_H
 #define RAFTD_MANIFEST_CHOICE_H
 

@@ -151,8 +151,8 @@ static uint64_t count_lookups(const struct table_list *list, uint64_t position) 
     return count;
 }
 
-/* Looks up a key just after `position`. No record has it, so LevelDB reads every table that spans it. Returns false
- * if a table cannot be read. */
+/* Gets a key just after `position`, `count` times. No record has it, so LevelDB reads every table that spans it. Returns
+ * false if a table cannot be read. */
 static bool look_up_gap(const struct database *database, uint64_t position, uint64_t count) {
     struct record_key entry = table_key_at(position);
     char key[sizeof entry.bytes + 1] = {0};
