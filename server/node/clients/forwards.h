@@ -13,9 +13,9 @@
 #include "server/node/clients/proposals.h"
 
 enum {
-    FORWARDS_BYTES_MAX = 4 * 1024 * 1024, /* Of commands in one request, unless the first proposal alone is larger. */
-    FORWARDS_AT_ONCE = 32,  /* Under way to one leader, each on a connection of its own; the rest is queued. */
-    FORWARDS_WINDOW = 4096, /* Sequence numbers of one sender that are told apart; older ones are refused. */
+    FORWARDS_BYTES_MAX = 4 * 1024 * 1024, /* The commands in one request, unless the first proposal alone is larger. */
+    FORWARDS_AT_ONCE = 32,  /* Pending requests to one leader, each on its own connection; the rest is queued. */
+    FORWARDS_WINDOW = 4096, /* Sequence numbers of one sender that are remembered; older ones are rejected. */
     FORWARDS_SENDERS = 2 * RAFT_MEMBERS_MAX
 };
 
@@ -36,7 +36,7 @@ struct forward {
     uint64_t wait_until_ms;       /* The end of the wait for an outcome. */
 };
 
-/* Which sequence numbers of one run of a sender's incarnation have been taken. */
+/* The sequence numbers that were accepted from one run of a sender's incarnation. */
 struct forwards_sender {
     raft_node_id id;
     uint64_t run;
@@ -48,14 +48,14 @@ struct forwards_sender {
 };
 
 struct forwards {
-    struct forward *list;     /* Under way. */
+    struct forward *list;     /* The pending forwards. */
     struct forward *in_doubt; /* Ended without an outcome (resends.h). */
-    uint64_t run;             /* Of this process: a member that was started again counts its forwards from one. */
+    uint64_t run;             /* Identifies this process, because a restarted member numbers its forwards from 1 again. */
     uint64_t next_sequence;
     size_t at_once;          /* FORWARDS_AT_ONCE, unless a test lowers it on all nodes. */
-    raft_node_id refused_by; /* This leader of this term refused or could not be reached: */
+    raft_node_id refused_by; /* The leader that has rejected a forward, or was unreachable, in `refused_term`. */
     raft_term refused_term;
-    uint64_t retry_ms;               /* it is not asked again before. */
+    uint64_t retry_ms;               /* The earliest time for another forward to `refused_by`. */
     struct forwards_sender *senders; /* Owned; at most FORWARDS_SENDERS. */
     size_t sender_count;
 };
@@ -65,16 +65,17 @@ void forwards_clear(struct forwards *forwards);
 /* Returns true if a client waits for the leader's response to a forwarded command. */
 bool forwards_has_clients(const struct forwards *forwards);
 
-/* Sends the queued proposals to the leader, if another node is known to lead and may be asked. Tells the clients whose time
- * is over while it has their commands. Between proposals_turn and proposals_end_overdue. */
+/* Sends the queued proposals to the leader, if another node is known to lead and no back-off applies. Responds to the
+ * clients that time out while the leader has their commands. Call it between proposals_turn and proposals_end_overdue. */
 void forwards_turn(struct node *node);
-/* An earlier program refuses the wish to raise the level at its door, before it says who it is. */
+/* Returns true if an older program has rejected a request to raise the level. It does so while parsing, so its response
+ * does not identify the sender. */
 bool forwards_is_misunderstood(const struct node *node, const struct call *call, const struct message_answer *answer);
-/* The end of a forward. `answer` is NULL unless answered. */
+/* Handles the end of a forward. `answer` is NULL if there was no response. */
 void forwards_ended(struct node *node, uint64_t number, enum transport_end end, const struct message_answer *answer,
                     const char *why);
 
-/* The leader's side: a peer's MESSAGE_PROPOSE. */
+/* Handles a peer's MESSAGE_PROPOSE on the leader. */
 void forwards_receive(struct node *node, const struct message_request *request, struct buffer *body, uint64_t ticket);
 
 void forwards_check_invariants(const struct node *node);

@@ -1,32 +1,33 @@
-/* Everybody whose commands are on their way: held until there is a leader and it does not hand over, in this leader's log,
- * or with another node.
+/* The pending proposals. Each is queued until there is a leader that is not transferring its leadership, is in this
+ * leader's log, or was forwarded to another node.
  *
  *     queued --- leader here ---> appended --- applied ---> finished
  *        |  ^
  *        v  | surely not taken, or idempotent
- *      forwarded (forwards.c) --- answered ---> finished
+ *      forwarded (forwards.c) --- response ---> finished
  *
- * A request with more than fits into a piece goes into the log one piece after the other, each when the one before has its
- * answers. It takes its turn with whoever came meanwhile, so that a long import delays nobody for long.
+ * A request that exceeds one chunk (a "piece") enters the log chunk by chunk, each after the previous one has its outcomes.
+ * It alternates with the requests that have arrived since, so that a long import delays no other client for long.
  *
- * A command is answered "rejected" only when it entered no log, or when another entry is committed at its index; else, when
- * time is over, "unknown". */
+ * A command's outcome is "rejected" only if it has entered no log, or if another entry is committed at its index. Otherwise
+ * it is "unknown" after the timeout. */
 #ifndef RAFTD_PROPOSALS_H
 #define RAFTD_PROPOSALS_H
 
 #include "server/node/node.h"
 
 enum {
-    PROPOSALS_QUICK_MS = 250,      /* What takes no longer from log to answer lets more wait at once, */
-    PROPOSALS_SLOW_MS = 1000,      /* and what takes longer than this less: */
-    PROPOSALS_SLOW_PART = 16,      /* this part of the limits, */
-    PROPOSALS_COMMANDS_MIN = 1000, /* but no less than this. */
+    PROPOSALS_QUICK_MS = 250,      /* Proposals that finish within this time enlarge the window. */
+    PROPOSALS_SLOW_MS = 1000,      /* Proposals that take longer shrink it. */
+    PROPOSALS_SLOW_PART = 16,      /* The smallest window is the limits divided by this. */
+    PROPOSALS_COMMANDS_MIN = 1000, /* Lower bound of the window, in commands. */
     PROPOSALS_BYTES_MIN = 1024 * 1024,
-    PROPOSALS_PIECE_PART = 32,               /* This part of the limits goes into the log at once of one request, */
-    PROPOSALS_PIECE_BYTES_MIN = 256 * 1024,  /* but no less than this, or PROPOSALS_COMMANDS_MIN. */
+    PROPOSALS_PIECE_PART = 32, /* A chunk of one request is the limits divided by this. */
+    /* Lower bound of a chunk's bytes. That of its commands is PROPOSALS_COMMANDS_MIN. */
+    PROPOSALS_PIECE_BYTES_MIN = 256 * 1024,
     PROPOSALS_SMALL_BYTES = 4096,            /* Size up to which a long import leaves space for a request. */
     PROPOSALS_BUCKETS = 16381,               /* A prime, so that tickets at any stride spread evenly. */
-    PROPOSALS_RESULTS_MAX = 64 * 1024 * 1024 /* Of one request's results. */
+    PROPOSALS_RESULTS_MAX = 64 * 1024 * 1024 /* The limit for the results of one request. */
 };
 
 enum { PROPOSAL_LEVEL_UNKNOWN = INT32_MAX };
@@ -37,8 +38,8 @@ struct proposal {
     uint64_t ticket;
     uint64_t arrived_ms;        /* See arrivals.h. */
     uint64_t *arrivals_ms;      /* Owned; that time for each command if one is a retry, or else NULL. */
-    uint64_t until_ms;          /* So long the client waits, */
-    uint64_t deadline_ms;       /* or shorter, while nobody knows what became of its entries. */
+    uint64_t until_ms;          /* The end of the client's timeout. */
+    uint64_t deadline_ms;       /* `until_ms`, or earlier while the outcome of its entries is unknown. */
     bool forward;               /* May be passed on to another node. */
     bool withdrawn;             /* Not to be proposed (again). */
     bool is_forwarded;          /* Another node has it, and may append it. */
@@ -51,15 +52,15 @@ struct proposal {
     bool *starts;               /* Owned; as in struct node_proposal. */
     bool waits_for_quota;       /* Its next command would grow the state (state_quota.h). */
     size_t count;
-    size_t bytes;   /* Of commands and keys. */
-    uint32_t level; /* Of the cluster: needed by the commands, or wished for (server/node/clients/level_raise.h). */
-    size_t in_log;  /* So many of the commands without an outcome have been appended, */
-    raft_term term; /* here: */
+    size_t bytes;   /* The size of its commands and keys. */
+    uint32_t level; /* The feature level that the commands need, or that it requests (level_raise.h). */
+    size_t in_log;  /* The number of appended commands that have no outcome yet. */
+    raft_term term; /* The term in which they were appended, from `next_index` on. */
     raft_index next_index;
     uint64_t moved_ms;                /* When it went into the log or to the leader, or might have; 0: it has not. */
-    size_t resolved;                  /* Commands from the first on that have their outcome. */
+    size_t resolved;                  /* The number of leading commands that have their outcome. */
     struct message_outcome *outcomes; /* Allocated with the proposal. */
-    struct json_writer results;       /* Of all outcomes, one after the other. */
+    struct json_writer results;       /* The results of all outcomes, concatenated. */
     node_propose_done done;           /* NULL: the client is gone. */
     void *context;
     struct node_observer observer;
@@ -73,21 +74,21 @@ struct proposal_list {
 
 struct proposals {
     struct proposal_list queued;
-    struct proposal_list appended; /* Of one term in order of index; terms in order. */
+    struct proposal_list appended; /* Ordered by term, and then by index. */
     struct proposal_list finished;
     struct proposal_list held; /* Until the cluster has the level that they need (server/node/clients/level_raise.h). */
-    size_t commands_waiting;   /* Unanswered, forwarded ones included, or in this leader's log and not applied. */
+    size_t commands_waiting;   /* Commands without a response, also forwarded ones, or unapplied in this leader's log. */
     uint64_t bytes_waiting;
-    size_t commands_ahead; /* The same, but of each request a piece at most: what newcomers wait for. */
+    size_t commands_ahead; /* The same, but at most one chunk of each request: what a new request waits for. */
     uint64_t bytes_ahead;
-    uint64_t results_bytes; /* Of all that are not yet told. */
+    uint64_t results_bytes; /* The size of all results that are not delivered yet. */
     uint64_t results_max;   /* Beyond this value of `results_bytes`, further results are omitted. */
 
     raft_index lost_key_index; /* The last result of sessions_get_lost_index. */
     raft_index key_loss_index; /* The applied index by which that result had changed. */
 
     int64_t (*free_memory_bytes)(void); /* That of struct node_io. */
-    /* How many may wait now: as many as are answered before anybody waits long. */
+    /* The number of commands that may wait now: as many as finish before any client has waited long. */
     uint64_t commands_window;
     uint64_t appended_due_ms; /* No proposal in `appended` has an earlier deadline. */
     bool has_withdrawn;       /* `queued` or `held` may have a withdrawn proposal. */
@@ -98,45 +99,45 @@ struct proposals {
 void proposals_init(struct node *node);
 void proposals_clear(struct proposals *proposals);
 
-/* -- How many may wait (proposals_window.c) -- */
+/* -- The window: how many commands may wait (proposals_window.c) -- */
 
 /* Returns true if the queue has space for a request. An empty queue has space for any. */
 bool proposals_has_room(const struct node *node, size_t commands, uint64_t bytes);
-/* How much of one request may go into the log at once. */
+/* Return how much of one request may enter the log at once. */
 size_t proposals_piece_commands(const struct node *node);
 uint64_t proposals_piece_bytes(const struct node *node);
-/* It waits from now on, or does not any more. */
+/* Add a proposal to the counts of waiting commands, or remove it from them. */
 void proposals_count_in(struct node *node, const struct proposal *proposal);
 void proposals_count_out(struct node *node, const struct proposal *proposal);
-/* A proposal is finished: how long it took says how many may wait. */
+/* Adjusts the window to the latency of a finished proposal. */
 void proposals_learn(struct node *node, const struct proposal *proposal);
 
 bool proposals_cancel(struct node *node, uint64_t ticket);
-/* The same, and what waits here for a leader is not proposed any more. Sets `*out_dropped` if none of its commands
- * has entered a log. */
+/* Like proposals_cancel, but commands that still wait here for a leader are never proposed. Sets `*out_dropped` if none of
+ * the proposal's commands has entered a log. */
 bool proposals_withdraw(struct node *node, uint64_t ticket, bool *out_dropped);
 
-/* Appends what is queued if this node leads, else refuses what must not be forwarded. */
+/* Appends the queued proposals if this node leads. Otherwise rejects those that must not be forwarded. */
 void proposals_turn(struct node *node);
-/* Ends what has waited too long. */
+/* Fails the proposals that have timed out. */
 void proposals_end_overdue(struct node *node);
-/* The entry has been applied, with that outcome: whoever waits for its index has an answer. */
+/* Records the outcome of an applied entry in the proposal that waits for its index. */
 void proposals_applied(struct node *node, const struct raft_entry *entry, const struct message_outcome *outcome);
-/* A snapshot has taken the place of the log up to `through`: what became of entries there is not known here. */
+/* Reports that a snapshot has replaced the log up to `through`, so this node cannot know the outcomes of those entries. */
 void proposals_passed_over(struct node *node, raft_index through);
 /* Ends the commands in the log up to `through` with `problem`, whose outcome must be unknown. */
 void proposals_abandon(struct node *node, raft_index through, const struct problem *problem);
-/* Calls back all that are finished. */
+/* Calls the callbacks of all finished proposals. */
 void proposals_deliver(struct node *node);
 /* Rejects the queued proposals that have not begun. The others keep their deadlines, at most until the grace is over. */
 void proposals_shut_down(struct node *node);
 void proposals_check_invariants(const struct node *node);
 
-/* -- One (proposal.c) -- */
+/* -- One proposal (proposal.c) -- */
 
 /* Returns an empty proposal, in one block with space for `count` outcomes and commands. */
 struct proposal *proposal_allocate(size_t count);
-/* It has its ticket, and nobody waits for it yet. */
+/* Returns a proposal with its ticket, but without a callback yet. */
 struct proposal *proposal_create(struct node *node, const struct node_proposal *content);
 /* Calls the observer, unless it was called before. */
 void proposal_notify(struct proposal *proposal, const struct message_outcome *outcomes, size_t count);
@@ -152,7 +153,7 @@ size_t proposal_request_end(const struct proposal *proposal, size_t line);
 /* Returns the feature level that the proposal's commands need, or that it requests. Returns PROPOSAL_LEVEL_UNKNOWN if that
  * takes a call of a busy state machine. Such a proposal is held until level_raise_turn. */
 uint32_t proposal_find_level(const struct node *node, const struct proposal *proposal);
-/* It is no command but a client's wish to raise the cluster's level. */
+/* Returns true if the proposal is not a command, but a client's request to raise the feature level. */
 bool proposal_raises(const struct proposal *proposal);
 
 /* -- Lists (proposal.c) -- */
@@ -188,12 +189,10 @@ void proposals_finish(struct node *node, struct proposal *proposal);
 void proposals_requeue(struct node *node, struct proposal *proposal);
 /* Returns false while the proposal's observer would call a busy state machine. */
 bool proposals_may_respond(const struct node *node, const struct proposal *proposal);
-/* Tells the client now; the proposal stays where it is, to take the outcomes that are its, and nobody waits for it any
- * more.
- */
+/* Responds to the client now. The proposal stays in its list to receive its outcomes, but no longer has a callback. */
 void proposals_answer_early(struct node *node, struct proposal *proposal, const struct problem *problem);
 bool proposals_is_overdue(const struct node *node, const struct proposal *proposal);
-/* The problem of a proposal whose time is over. */
+/* Sets the problem of a proposal that has timed out. */
 void proposals_time_out_problem(const struct node *node, const struct proposal *proposal, bool entered_log,
                                 struct problem *out_problem);
 

@@ -134,9 +134,10 @@ static void unpark_if_due(struct node *node) {
     }
 }
 
-/* -- Asking -- */
+/* -- Requesting a read index -- */
 
-/* Here they may be asked for: on the leader all, elsewhere those that may be passed on. */
+/* Returns true if this node can request the query's read index: the leader for any query, and a follower for one that may
+ * be forwarded. */
 static bool may_ask(const struct reads_query *query, bool lease, bool leading) {
     return query->state == READS_NEW && query->lease == lease && (leading || query->forward) && !query->is_for_leader;
 }
@@ -162,7 +163,7 @@ static uint64_t join_question(struct node *node, bool lease, bool leading) {
     return question;
 }
 
-/* `from`: the member that asks, or 0. */
+/* Requests a read index from the consensus module. `from` is the member that needs it, or 0. */
 static void ask_module(struct node *node, uint64_t question, bool lease, raft_node_id from) {
     bool taken = lease ? raft_read_lease(node->core, question) : raft_read_for(node->core, question, from);
     assert(taken);
@@ -205,7 +206,7 @@ static void ask(struct node *node, bool lease) {
     }
 }
 
-/* -- Answers to questions -- */
+/* -- Receiving a read index -- */
 
 static void settle(struct reads *reads, uint64_t question, bool ok, raft_index index) {
     for (size_t i = reads->parked.count; i < reads->count; i++) {
@@ -273,7 +274,7 @@ void reads_confirmed(struct node *node, const struct raft_read_answer *answer) {
         }
     }
     settle(reads, answer->ticket, answer->ok, answer->index);
-    node->work = node->work || !answer->ok; /* They ask anew in the next turn. */
+    node->work = node->work || !answer->ok; /* The next turn requests their index again. */
 }
 
 static void end_index_request(struct node *node, uint64_t question, const struct message_answer *response) {
@@ -322,7 +323,7 @@ void reads_receive(struct node *node, const struct message_request *request, uin
     reads->peers[reads->peer_count++] = peer;
 }
 
-/* -- Answers to queries -- */
+/* -- Responding to queries -- */
 
 static void write_session(const struct reads_query *query, const struct sessions_answer *last, struct json_writer *writer) {
     json_write_object_begin(writer);
@@ -580,7 +581,7 @@ static void deliver_queries(struct node *node, bool is_slice_over) {
         if (ready ? is_postponed(node, &query) : !over && (query.done != NULL || query.mark)) {
             continue;
         }
-        node->work = node->work || query.mark; /* Whoever waits for it looks in the next turn. */
+        node->work = node->work || query.mark; /* The owner of the mark polls it in the next turn. */
         reads->list[i].state = READS_ENDED;
         deliver_one(node, i, &query, ready ? NULL : &problem);
         if (reads->list[i].state == READS_ENDED) {

@@ -1,10 +1,10 @@
-/* Everybody who waits to read (§6.4).
+/* The pending reads (§6.4).
  *
- *     asking --- read index known ---> waiting --- applied that far ---> answered
+ *     requesting --- read index known ---> waiting --- applied that far ---> responded
  *
- * All queries of one kind (linearizable, lease) that came in a turn share one question: on the leader to the consensus
- * module, elsewhere to the leader by /raft/v1/read_index. While READS_ASKS_MAX questions of the kind are out to the leader,
- * newer queries gather for the next one. */
+ * All queries of one kind (linearizable, lease) that arrive in a turn share one request for a read index, a "question". The
+ * leader makes it to the consensus module, and a follower to the leader by /raft/v1/read_index. While two requests of a
+ * kind are pending at the leader, newer queries are collected for the next one. */
 #ifndef RAFTD_READS_H
 #define RAFTD_READS_H
 
@@ -13,12 +13,12 @@
 
 enum {
     READS_ASKS_MAX = 2,
-    READS_MARK_MS = 1000 /* Without a leader, or one that answers, a mark is given up: what is applied here has to do. */
+    READS_MARK_MS = 1000 /* Without a responsive leader, a mark expires, and the applied state must suffice. */
 };
 
 enum reads_state {
     READS_NEW,       /* Its index has not been requested. */
-    READS_ASKING,    /* Part of the question `question`. */
+    READS_ASKING,    /* It waits for the read index of request `question`. */
     READS_WAITING,   /* `index` must be applied. */
     READS_FORWARDED, /* The leader is running the query (query_forwards.h). */
     READS_RETURNED,  /* `response` is set. */
@@ -29,7 +29,7 @@ enum reads_state {
 struct reads_query {
     uint64_t ticket; /* Must be first, for table_by_id. */
     enum reads_state state;
-    bool lease; /* The leader's lease will do (§6.4.1). */
+    bool lease; /* The leader's lease suffices (§6.4.1). */
     bool forward;
     bool mark;      /* There is no query, and no callback. */
     bool is_urgent; /* Is delivered even after the slice is over. */
@@ -41,7 +41,7 @@ struct reads_query {
     raft_index served;   /* A best-effort stale read waits for this index, too; 0: for none. */
     uint64_t give_up_ms; /* When it stops waiting for `served`, unless that is known to be committed. */
     uint64_t deadline_ms;
-    uint64_t session;    /* Not 0: the question is about this session (§6.3), and there is no body. */
+    uint64_t session;    /* Not 0: the query is about this session (§6.3), and has no body. */
     uint64_t owner;      /* As in struct node_query. */
     struct buffer *body; /* One reference. */
     struct json_span query;
@@ -52,19 +52,19 @@ struct reads_query {
     struct node_query_answer *response; /* The leader's response to the forwarded query, or NULL. Owned. */
 };
 
-/* A question to the leader that has no answer yet. */
+/* A pending request to the leader for a read index. */
 struct reads_ask {
     uint64_t question;
     bool lease;
     raft_index committed; /* The commit index when the request was sent. */
 };
 
-/* A question of another node's, for our consensus module. */
+/* A follower's request for a read index, to be passed to this node's consensus module. */
 struct reads_peer {
     uint64_t question;
-    raft_node_id from; /* 0: not the member that it says it is, but perhaps an earlier life of it. */
+    raft_node_id from; /* 0: the sender is not the member with its ID, but perhaps an earlier incarnation. */
     bool lease;
-    bool asked; /* The module has it: in the turn in which it came, with the time read after it. */
+    bool asked; /* The module has it. That happens in the turn of its arrival, with a clock reading from after it. */
     uint64_t ticket;
     raft_round round;
 };
@@ -90,31 +90,31 @@ struct reads {
     size_t peer_capacity;
     struct reads_ask asks[2 * READS_ASKS_MAX];
     size_t ask_count;
-    uint64_t retry_ms; /* The leader refused or was not reached: not asked again before. */
+    uint64_t retry_ms; /* The earliest time for another request, after the leader has rejected one or was unreachable. */
     struct query_forwards forwards;
     size_t peer_query_count; /* The number of queries in `list` that followers have forwarded. */
 };
 
 void reads_clear(struct reads *reads);
 
-/* Who begins with "now" waits for a mark: it is there until all that was committed when it was set is applied here, but for
- * READS_MARK_MS at most. */
+/* Sets a mark, for a caller that starts at the current commit index, and returns its ticket. The mark remains until all
+ * that was committed when it was set is applied here, but for at most READS_MARK_MS. */
 uint64_t reads_catch_up(struct node *node, uint32_t timeout_ms);
 bool reads_is_catching_up(const struct reads *reads, uint64_t ticket);
 bool reads_cancel(struct reads *reads, uint64_t ticket);
 
-/* Asks for those who are new. */
+/* Requests a read index for the new queries. */
 void reads_turn(struct node *node);
-/* Answers those whose index is applied, as far as time allows, and ends those whose time is over. */
+/* Runs the queries whose index is applied, as far as time allows, and fails those that have timed out. */
 void reads_deliver(struct node *node);
 /* Like reads_deliver, but only for node_notify_when_idle. It makes no long call. */
 void reads_resume_deferred(struct node *node);
 
-/* The consensus module's answer to raft_read. */
+/* Handles the consensus module's result for raft_read. */
 void reads_confirmed(struct node *node, const struct raft_read_answer *answer);
 /* Ends this node's MESSAGE_READ_INDEX with that context. `response` is NULL if there was none. */
 void reads_on_response(struct node *node, uint64_t context, const struct message_answer *response);
-/* A peer's MESSAGE_READ_INDEX. */
+/* Handles a peer's MESSAGE_READ_INDEX. */
 void reads_receive(struct node *node, const struct message_request *request, uint64_t ticket);
 /* Returns true if a response or an event of `bytes` must wait for memory, and then schedules a turn to check again. */
 bool reads_awaits_memory(const struct node *node, struct account_client *client, size_t bytes);
