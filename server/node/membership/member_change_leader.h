@@ -1,11 +1,11 @@
-/* How a leader changes the members, one change at a time (ch. 4): asks new nodes who they are, begins, hands in the steps
- * that the consensus module says are due, and sees the end.
+/* The leader's side of membership changes, one at a time (ch. 4). It probes the new nodes for their identity, begins the
+ * change, appends each step when the consensus module makes it due, and detects the end.
  *
- *     IDLE --- new nodes ---> ASKING --- all answered ---> BEGINNING --- appended ---> RUNNING --- settled ---> IDLE
+ *     IDLE --- new nodes ---> PROBING --- all responded ---> BEGINNING --- appended ---> RUNNING --- settled ---> IDLE
  *     BEGINNING --- the leader itself is to go ---> HANDING_OVER --- another leads ---> IDLE
  *
- * RUNNING is also what a leader finds in its log, begun by another. A node whose place is taken by its blank successor is
- * removed first and then added: twice through BEGINNING and RUNNING. */
+ * A leader is also in RUNNING if its log has a change that another leader began. A node that its blank successor replaces
+ * is first removed and then added, so that change passes through BEGINNING and RUNNING twice. */
 #ifndef RAFTD_MEMBER_CHANGE_LEADER_H
 #define RAFTD_MEMBER_CHANGE_LEADER_H
 
@@ -15,7 +15,7 @@
 
 enum {
     MEMBER_CHANGE_LEADER_LAG_MS = 30000, /* A voter has an election timeout and this long to store the log. */
-    MEMBER_CHANGE_LEADER_PROBE_MS = 200, /* Between two questions to the same new node. */
+    MEMBER_CHANGE_LEADER_PROBE_MS = 200, /* Between two probes of the same new node. */
     MEMBER_CHANGE_LEADER_SYNC_MS = 500   /* With `if_in_sync`, a learner has a heartbeat and this long to respond. */
 };
 
@@ -37,24 +37,24 @@ struct majority_check {
 };
 
 struct member_change_leader {
-    /* Set by who takes the requests. The change has ended: all who wait for it have their answer; `problem` NULL: as the
-     * members are now. */
+    /* The code that accepts the requests sets both callbacks. This one reports that the change has ended, so that all
+     * waiting requests get their response. If `problem` is NULL, that has the current members. */
     void (*ended)(struct node *node, const struct problem *problem);
-    /* All who wait for it have to ask whoever leads next; `maybe`: it may have taken effect. */
+    /* Reports that all waiting requests must go to the next leader. `maybe`: the change may have taken effect. */
     void (*released)(struct node *node, bool maybe, bool forward);
 
     enum member_change_leader_state state;
-    bool found;           /* In the log: another leader began it. */
-    struct change change; /* Unless found. */
+    bool found;           /* The change was found in the log: another leader began it. */
+    struct change change; /* Only valid without `found`. */
     struct members target;
     struct members origin; /* The members before. */
     bool replacing;        /* The first half of REPLACE. */
     raft_term term;
-    raft_index index;    /* Of the first entry of it; 0: nothing is appended yet. */
-    uint64_t since;      /* ASKING: the number of that; */
-    uint64_t give_up_ms; /* who has not answered by then is not there. */
+    raft_index index;    /* The index of its first entry; 0: nothing is appended yet. */
+    uint64_t since;      /* The node's number (node_new_number) when the probing began. */
+    uint64_t give_up_ms; /* A new node that has not responded by then counts as absent. */
 
-    uint64_t requested_ms;   /* When ASKING began. */
+    uint64_t requested_ms;   /* When the probing began. */
     raft_index commit_index; /* The commit index at that time. */
 
     struct majority_check majority; /* The check before the next entry. */
@@ -62,29 +62,31 @@ struct member_change_leader {
     bool due; /* The consensus module wants `due_configuration` appended. */
     struct raft_configuration due_configuration;
     bool gives_up;            /* `due_configuration` reverts the change. */
-    raft_node_id given_up_on; /* 0: nobody. */
+    raft_node_id given_up_on; /* The member because of which it is reverted; 0: none. */
     bool cannot_write;        /* The change is reverted because `given_up_on` cannot write. */
 
     struct failed_joins failed_joins;
 };
 
-/* Takes a change when nothing is under way. True: it is under way now, or `out_problem` has code PROBLEM_NONE and it is
- * done already. False: `out_problem`. */
+/* Accepts a change while no other is in progress. Returns true if it has begun, or if it is already complete and
+ * `out_problem` has the code PROBLEM_NONE. Otherwise returns false and sets `out_problem`. */
 bool member_change_leader_take(struct node *node, const struct change *change, struct problem *out_problem);
-/* Something is under way: does whoever wants this wait for the same end? */
+/* Returns true if the change in progress has the same result as `change`, so that a request for that can wait for it. */
 bool member_change_leader_is_for(const struct node *node, const struct change *change);
 bool member_change_leader_is_busy(const struct node *node);
 /* Returns true if the running change is one that nodes make by themselves (server/node/membership/reservations.h), or a
  * promotion that is still being checked. */
 bool member_change_leader_is_automatic(const struct node *node);
-/* What the log ends with may be the last step of a change or no change at all: known as soon as it is committed. */
+/* Returns true while it is unclear whether the log ends with the last step of a change, or with no change at all. That is
+ * known once the entry is committed. */
 bool member_change_leader_is_unclear(const struct node *node);
 /* Returns the leader's view of member `id`. A member that the leader does not replicate to is not responding. */
 struct rules_progress member_change_leader_progress(const struct node *node, raft_node_id id);
 void member_change_leader_turn(struct node *node);
-/* After the actions of a turn. */
+/* Call it after the actions of a turn. */
 void member_change_leader_settle(struct node *node);
-/* What the actions say is to be appended: noted while they are performed, appended afterwards. */
+/* The first function records the configuration that the actions make due, while they are performed. The second appends it
+ * afterwards. */
 void member_change_leader_note_due(struct node *node, const struct raft_actions *actions);
 void member_change_leader_append_due(struct node *node);
 

@@ -1,6 +1,6 @@
-/* State from a snapshot file: the machine's, the exactly-once table and the configuration as of one log entry. At the start
- * it is read before anything else happens; from a leader (ch. 5) it is read on another thread and then takes the place of
- * what this node had. */
+/* Loads a snapshot file: the machine's state, the exactly-once table and the configuration as of one log entry. At a start,
+ * it is read before anything else happens. A snapshot from a leader (ch. 5) is read on another thread, and then replaces
+ * this node's state. */
 #ifndef RAFTD_RESTORING_H
 #define RAFTD_RESTORING_H
 
@@ -26,8 +26,8 @@ struct restored {
     bool may_be_lost; /* restoring_load succeeds even if a program fails, because the caller rebuilds the state. */
 };
 
-/* Reads the whole file. False: it is not a snapshot of this machine in this cluster, or what it holds makes no sense (a
- * sentence in `out_message`); there is nothing to discard then. On any thread. */
+/* Reads the whole file, on any thread. Returns false with a message if it is not a snapshot of this machine in this
+ * cluster, or if its contents are invalid. There is nothing to discard then. */
 bool restoring_read(struct snapshot_file *file, const struct machine *machine, const char *cluster_id,
                     struct restored *out_restored, struct storage_message *out_message);
 /* Like restoring_read, for the node's own snapshot or checkpoint. */
@@ -52,9 +52,9 @@ void restoring_discard(struct restored *restored);
 /* Gives `applier` the state, the table and the hash. `restored` receives the earlier state and table. */
 void restoring_swap(struct node *node, struct applier *applier, struct restored *restored);
 
-/* What the file told is this node's state from now on: machine, table, members and applied index. What it had before is
- * freed on the long lane, once it has no holder (node_hold_state). The consensus module, the log, the cache and those who
- * wait are the caller's.
+/* Makes the file's contents this node's state: machine, table, members and applied index. The previous state is freed on
+ * the long lane, once it has no holder (node_hold_state). The caller updates the consensus module, the log, the cache and
+ * the pending requests.
  *
  * If the file is unread, the old state is freed first, and the call blocks while it loads the new one. Invalid contents
  * then end the process; the store still has the old state. */

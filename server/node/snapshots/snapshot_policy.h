@@ -26,12 +26,13 @@ enum {
     /* And due, however few the entries are, when the log since the last snapshot takes as much as that, but at least this:
      * a start reads both. Where entries are so large that fewer than N fit into that, these few count as N below. */
     SNAPSHOTS_LOG_BYTES = 64 << 20,
-    SNAPSHOTS_LOG_ENTRY_BYTES = 640, /* Or so much for each of N entries: a large N asks for a long log. */
-    SNAPSHOTS_TAIL_DIVISOR = 4,      /* This fraction of N entries stays before a snapshot, for slow followers. */
-    SNAPSHOTS_SHIFT_DIVISOR = 8,     /* A node waits for this part of N entries more than the node before, */
-    SNAPSHOTS_SHIFTS = 4,            /* in a cycle of this many nodes. */
-    SNAPSHOTS_HOLD_FACTOR = 10,      /* A follower in contact keeps the log behind it, up to so many times N entries. */
-    SNAPSHOTS_STEP_DIVISOR = 10,     /* A cut of less than this part of N entries waits for more. */
+    /* Raises that minimum to this much for each of N entries, since a large N implies a long log. */
+    SNAPSHOTS_LOG_ENTRY_BYTES = 640,
+    SNAPSHOTS_TAIL_DIVISOR = 4,  /* This fraction of N entries stays before a snapshot, for slow followers. */
+    SNAPSHOTS_SHIFT_DIVISOR = 8, /* A node waits for this part of N entries more than the node before, */
+    SNAPSHOTS_SHIFTS = 4,        /* in a cycle of this many nodes. */
+    SNAPSHOTS_HOLD_FACTOR = 10,  /* A follower in contact keeps the log behind it, up to so many times N entries. */
+    SNAPSHOTS_STEP_DIVISOR = 10, /* A cut of less than this part of N entries waits for more. */
     /* Due early when what commands may still take on the disk is less than the next file may need and this, */
     SNAPSHOTS_EARLY_BYTES = 8 << 20,
     SNAPSHOTS_EARLY_LOG_BYTES = 1 << 20, /* on a full disk too, once there is so much of the log to be cut. */

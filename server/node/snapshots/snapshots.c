@@ -36,7 +36,7 @@ void snapshots_request(struct node *node, enum snapshot_reason reason, raft_inde
 
 /* -- Facts -- */
 
-/* The newest there is or is about to be. */
+/* Returns the index of the newest snapshot, including one that is about to be named. */
 static raft_index covered(const struct snapshots *snapshots) {
     if (snapshots->fresh.length != 0) {
         return snapshots->fresh.id.index;
@@ -331,7 +331,7 @@ static void taken(struct node *node, const struct snapshot_taken *taken) {
     snapshots->again_ms = node->now_ms + SNAPSHOTS_RETRY_MS;
     snapshots->duration_ms = node->now_ms - snapshots->taking_since_ms;
     snapshots->taken++;
-    /* One from the leader was quicker; or it is of a wrong state, and was whole before that was known. */
+    /* A snapshot from the leader has overtaken it, or it was completed before the state was known to have diverged. */
     if (taken->id.index <= covered(snapshots) || fitness_has_diverged(&node->fitness)) {
         cleanup_schedule_files(node);
         return;
@@ -388,7 +388,7 @@ static bool is_out_of_bytes(const struct node *node) {
     return node->disk_space->room.for_commands == 0;
 }
 
-/* How far the log may be cut once a snapshot covers `index`. */
+/* Returns how far the log may be cut once a snapshot covers `index`. */
 static raft_index cut_goal(const struct node *node, raft_index index) {
     raft_index tail = entries_max(node) / SNAPSHOTS_TAIL_DIVISOR;
     if (node->snapshots->pressed && tail > SNAPSHOTS_EARLY_TAIL) {
@@ -403,7 +403,7 @@ static raft_index cut_goal(const struct node *node, raft_index index) {
     return first > index ? index : first - 1;
 }
 
-/* The same, less what others still need. */
+/* Like cut_goal, but keeps the entries that followers and transfers still need. */
 static raft_index cut_now(const struct node *node, raft_index kept) {
     raft_index index = get_oldest_index(node->snapshots);
     raft_index goal = cut_goal(node, index);
@@ -411,7 +411,7 @@ static raft_index cut_now(const struct node *node, raft_index kept) {
     raft_index least = index > most ? index - most : 0;
     raft_index through = kept < goal ? kept : goal;
     if (is_out_of_bytes(node)) {
-        return through; /* Who is behind needs a snapshot then. */
+        return through; /* A follower that is behind then needs a snapshot. */
     }
     struct raft_status status;
     raft_status(node->core, &status);
@@ -545,7 +545,8 @@ void snapshots_record_loss(struct node *node, const struct storage_snapshot *fil
 
 /* -- The turn -- */
 
-/* What keeps the log long may be forgotten now; and what an earlier process cut may still be there. */
+/* Handles a disk that has become full: drops what keeps the log long, and frees what an earlier process has cut but may
+ * have left on the disk. */
 static void look_at_disk(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
     bool full = disk_space_is_full(node);

@@ -1,21 +1,21 @@
-/* Snapshots of this node's state and the log that they make superfluous (ch. 5):
+/* Takes snapshots of this node's state, and compacts the log that they cover (ch. 5):
  *
- *     due or asked for -> frozen, written to a file -> named by a write, with the log cut -> what nobody needs is removed
+ *     due or requested -> frozen, written to a file -> named by a write, with the log cut -> unused files are removed
  *
- * One at a time. A file counts when the write that names it is on disk, and only then is an older one removed. One that
- * could not be written (a full disk) is tried again later. snapshot_policy.h decides when one is due.
+ * One snapshot is taken at a time. A file is valid once the write that names it is on disk, and only then is an older one
+ * removed. One that could not be written (a full disk) is tried again later. snapshot_policy.h decides when one is due.
  *
- * The log itself may be what fills the disk. So when room runs short one is due early, whatever the number of entries;
- * and on a full disk (disk_space.h) nothing of the log is kept for others but what a transfer needs: each
- * node does that for its own disk. The file may use the reserve (storage/space.h).
+ * The log itself may fill the disk. So when space runs short, a snapshot is due early, whatever the number of entries. On a
+ * full disk (disk_space.h), no entries are kept for other nodes, except those that a transfer needs. Each node decides that
+ * for its own disk. The file may use the reserve (storage/space.h).
  *
  * A load may leave a long log (snapshot_delay.h), or a snapshot of a state that has shrunk since. Once the log has stopped
  * growing quickly, the node cuts it to its most recent bytes, and takes a snapshot if that frees much more than it costs.
  * That snapshot leaves the older one and the log in place for an hour (retention.h).
  *
- * A snapshot from the leader (server/node/snapshots/snapshot_receipt) takes the same way from its naming on: whoever
- * receives it calls snapshots_hold before the file gets its name, snapshots_name in the turn in which it takes effect, and
- * snapshots_release when snapshots_current is that one or it came to nothing. */
+ * A snapshot from the leader (server/node/snapshots/snapshot_receipt) follows the same steps from its naming on. The
+ * receiver calls snapshots_hold before the file gets its name, snapshots_name in the turn in which it takes effect, and
+ * snapshots_release once snapshots_current returns it or it has failed. */
 #ifndef RAFTD_SNAPSHOTS_H
 #define RAFTD_SNAPSHOTS_H
 
@@ -30,11 +30,11 @@
 
 /* Other files may read this, but only snapshots.c writes it. `retention` and `cleanup` belong to their own files. */
 struct snapshots {
-    struct storage_snapshot current;    /* The one that counts; length 0: none. */
+    struct storage_snapshot current;    /* The one that the store names; length 0: none. */
     struct storage_snapshot checkpoint; /* Its file stays while it is newer (checkpoint.h). */
     bool lost;                          /* Its file could not be read: another one is taken, also of the same entries. */
-    uint64_t bytes;                     /* Of the log, applied since that one. */
-    uint64_t fitting;                   /* Entries like those before it, in as much of the log as there may be. */
+    uint64_t bytes;                     /* The size of the entries that were applied since `current`. */
+    uint64_t fitting;                   /* How many entries of the earlier average size fit into the log's size limit. */
     raft_index requested[SNAPSHOT_REASON_COUNT]; /* By reason: the index that a snapshot must cover; 0: none. */
     struct retention retention;
     struct cleanup cleanup;
@@ -49,7 +49,7 @@ struct snapshots {
     raft_index idle_first;    /* The first index of `recent` at that time. */
 
     struct snapshot_taking *taking; /* NULL: none is being written. */
-    uint64_t taking_bytes;          /* Of the log, up to what it covers. */
+    uint64_t taking_bytes;          /* The size of the log that `taking` covers. */
     enum snapshot_purpose purpose;
     uint64_t taking_state_bytes;
     uint64_t taking_since_ms;
@@ -57,19 +57,19 @@ struct snapshots {
     unsigned failures;              /* Since the last success. */
     uint64_t retry_ms;
     bool was_full;                 /* At the last turn. */
-    bool pressed;                  /* The newest was taken for want of room. */
+    bool pressed;                  /* The newest snapshot was taken for lack of space. */
     uint64_t again_ms;             /* On a full disk, the next one for a small part of its size. */
-    uint64_t duration_ms;          /* Of the last one; */
-    uint64_t taken;                /* how many there were in this life, */
-    uint64_t failed;               /* and how many could not be written. */
-    struct snapshot_taken failure; /* The last one of these, */
-    bool is_failure_new;           /* which nobody has taken note of. */
+    uint64_t duration_ms;          /* The duration of the last snapshot. */
+    uint64_t taken;                /* Snapshots taken since the process started. */
+    uint64_t failed;               /* Snapshots that could not be written since then. */
+    struct snapshot_taken failure; /* The last failed snapshot. */
+    bool is_failure_new;           /* snapshots_pop_failure has not returned `failure` yet. */
 
-    struct storage_snapshot fresh;  /* Whole and to be named by the next write; length 0: none. */
+    struct storage_snapshot fresh;  /* Complete, and to be named by the next write; length 0: none. */
     struct storage_snapshot naming; /* In write `naming_write`; 0: none. */
     uint64_t naming_write;
-    uint64_t cut_write; /* The newest that cut the log's beginning; 0: none under way. */
-    uint64_t look_ms;   /* The log may be cut further, but somebody needed it: when to look again. */
+    uint64_t cut_write; /* The newest pending write that cuts the start of the log; 0: none. */
+    uint64_t look_ms;   /* When to retry a cut that had to keep entries that were still needed. */
     unsigned holds;
 };
 
@@ -104,33 +104,32 @@ void snapshots_reset_failures(struct node *node);
 /* Returns true if the applier must wait for the snapshot that is being written. That snapshot keeps alive what commands
  * replace. So they wait if memory is short, and they have replaced a considerable part of the state. */
 bool snapshots_blocks_applier(const struct node *node);
-/* There is a name for this turn's write, even if nothing else is. */
+/* Returns true if this turn must write to name a snapshot, even if it has nothing else to write. */
 bool snapshots_has_name(const struct node *node);
-/* Completes the turn's write, and has been told its number. */
+/* Adds a new snapshot to the turn's write. The next two report that write's number, and that a write is on disk. */
 void snapshots_complete_write(struct node *node, struct storage_write *write);
 void snapshots_write_begun(struct node *node, const struct storage_write *write, uint64_t number);
 void snapshots_written(struct node *node);
-/* UINT64_MAX: nothing is due by itself. */
-/* One that is being written is given up. */
+/* Aborts the snapshot that is being written. */
 void snapshots_shut_down(struct node *node);
 void snapshots_check_invariants(const struct node *node);
 
-/* -- For those who send and receive them -- */
+/* -- For sending and receiving snapshots -- */
 
-/* length 0: none yet. */
+/* Returns the snapshot that the store names. Its length is 0 if there is none yet. */
 const struct storage_snapshot *snapshots_current(const struct node *node);
 /* Records that the file is missing or damaged. If it is the current snapshot, the next one may have the same index. */
 void snapshots_record_loss(struct node *node, const struct storage_snapshot *file);
 /* Records that a snapshot could not be stored. If space was lacking, retained files give way. */
 void snapshots_record_error(struct node *node, const struct storage_message *error);
-/* Until as many snapshots_release: no snapshot is begun and no file is removed. */
+/* Prevents new snapshots and the removal of files, until a matching snapshots_release. */
 void snapshots_hold(struct node *node);
 void snapshots_release(struct node *node);
-/* The state differs from the majority's: what was made of it and is not named yet is dropped. */
+/* Drops the snapshots of a diverged state that are not named yet. */
 void snapshots_distrust(struct node *node);
-/* It is not older than the one that counts, or is about to. */
+/* Returns true if `snapshot` is not older than the one that is named, or is about to be. */
 bool snapshots_may_name(const struct node *node, const struct storage_snapshot *snapshot);
-/* This turn's write names that file, which is whole. It may be named (snapshots_may_name). */
+/* Makes this turn's write name a complete file, which snapshots_may_name has accepted. */
 void snapshots_name(struct node *node, const struct storage_snapshot *snapshot);
 
 #endif
