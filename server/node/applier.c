@@ -168,7 +168,7 @@ bool applier_denies(const struct node *node, struct json_span command) {
     return traits->users != NULL && traits->users->denies(node->applier.state, command);
 }
 
-/* Retries that were not applied, in log order, the same on every node. */
+/* Sets the problem of a retry that was not applied. The verdict follows from the log, so it is the same on every node. */
 static void refuse(const struct raft_entry *entry, enum sessions_verdict verdict, struct problem *out_problem) {
     if (verdict == SESSIONS_STALE) {
         problem_set(out_problem, PROBLEM_STALE_SEQUENCE, false,
@@ -280,7 +280,7 @@ static void apply_effects(struct applier *applier, const struct raft_entry *entr
     }
 }
 
-/* What the entry's end adds to the hash; entries that have no answer add nothing. */
+/* Adds an entry's outcome to the state hash. Entries without an outcome add nothing. */
 static void add_to_hash(struct applier *applier, const struct raft_entry *entry, const struct message_outcome *outcome) {
     enum state_hash_verdict verdict = STATE_HASH_DONE;
     struct json_span result = outcome->result;
@@ -321,7 +321,8 @@ static void apply_session(struct sessions *sessions, const struct raft_entry *en
     }
 }
 
-/* Before levels there was no time: a machine that has it must not see it earlier on some nodes than on others. */
+/* Passes the cluster time to the state machine. Older levels had no time, and it must not begin earlier on some nodes than
+ * on others. */
 static void tell_time(const struct applier *applier, const struct machine *machine) {
     if (machine->advance != NULL && applier->level >= CLUSTER_LEVEL_TIME) {
         machine->advance(applier->state, sessions_time_ms(applier->sessions));
@@ -337,7 +338,7 @@ static void begin_budget(const struct applier *applier) {
     }
 }
 
-/* What the cluster itself does at this index. The bytes were looked at before they got into the log. */
+/* Applies an entry of the cluster itself. Its bytes were validated before they entered the log. */
 static void apply_cluster_entry(struct node *node, struct applier *applier, const struct raft_entry *entry,
                                 struct message_outcome *outcome) {
     const struct machine *machine = node->options.machine;
@@ -355,7 +356,7 @@ static void apply_cluster_entry(struct node *node, struct applier *applier, cons
             if (machine->raise != NULL) {
                 machine->raise(applier->state, known.level, entry->id.index);
             }
-            tell_time(applier, machine); /* As to a node that begins with a snapshot of this index. */
+            tell_time(applier, machine); /* A node that starts from a snapshot of this index does the same. */
         }
         json_write_bytes(&applier->result, entry->data, entry->size);
     } else if (known.kind == CLUSTER_ENTRY_BUDGET) {
@@ -398,7 +399,7 @@ void applier_replace(struct applier *applier, const struct machine *machine, voi
     (void)applier_check(applier);
     begin_budget(applier);
     applier->replaced++;
-    tell_time(applier, machine); /* Queries may ask for it before the next entry comes. */
+    tell_time(applier, machine); /* Queries may need the time before the next entry is applied. */
     if (applier->key_observer != NULL) {
         applier->key_source->observe(state, applier->key_observer);
         applier->key_observer->invalidated(applier->key_observer->context, head->id.index);

@@ -1,4 +1,5 @@
-/* Feeds the machine: committed entries in log order, from the cache or, after a restart, from the disk. */
+/* Applies committed entries to the state machine in log order. They come from the cache or, after a restart, from the
+ * disk. */
 #ifndef RAFTD_APPLIER_H
 #define RAFTD_APPLIER_H
 
@@ -15,9 +16,9 @@ struct message_outcome;
 struct node;
 
 enum {
-    APPLIER_READ_BYTES = 256 * 1024, /* Asked of the disk at once: memory that malloc has at hand. */
+    APPLIER_READ_BYTES = 256 * 1024, /* Size of one read from the disk; small enough for memory that malloc has at hand. */
     APPLIER_TURN_US = 10000,         /* Ends a slice (server/base/work.h) early: not all work is counted. */
-    APPLIER_BEHIND_MS = 10000        /* A machine that is behind for so long is slow, and not only busy. */
+    APPLIER_BEHIND_MS = 10000        /* A state machine that is behind for this long is slow, and not just busy. */
 };
 
 /* An entry has been applied for the first time, or once more after a snapshot took the state's place. `outcome` is borrowed
@@ -26,7 +27,7 @@ typedef void (*applier_applied)(struct node *node, const struct raft_entry *entr
 
 struct applier {
     void *state;                  /* The machine's. */
-    struct sessions *sessions;    /* Owned; what was answered (§6.3): the other half of the replicated state. */
+    struct sessions *sessions;    /* Owned; the table of responses (§6.3), the other half of the replicated state. */
     struct raft_entry_id applied; /* {0,0} before the first. */
     raft_index limit;             /* No later entry is applied; see applier_update_limit. */
     raft_index pause_at;          /* The applier waits at this index for checkpoint_verify; 0: nowhere. */
@@ -36,9 +37,9 @@ struct applier {
     bool is_lost;              /* The program has failed (server/node/versions/rebuild.h). */
     raft_index failed_at;      /* The entry that has lost the state; 0 if another call has. */
     raft_index suspect;        /* The entry of the last failure. In a pipeline, a later one may have been the cause. */
-    uint64_t replaced;         /* How often a snapshot's state took the place of this one. */
-    uint32_t level;            /* Of the cluster, as of `applied` (server/sessions/cluster_entry.h). */
-    uint64_t load_token;       /* The disk is reading what comes next; 0: it is not. */
+    uint64_t replaced;         /* How often a snapshot has replaced the state. */
+    uint32_t level;            /* The feature level as of `applied` (server/sessions/cluster_entry.h). */
+    uint64_t load_token;       /* The pending read of the next entries from the disk; 0: none. */
     struct raft_entry *loaded; /* Owned; committed entries that the disk has read. */
     size_t loaded_count;
     struct buffer *loaded_buffer; /* One reference; holds their bytes. */
@@ -47,9 +48,9 @@ struct applier {
     bool is_replaying;            /* The call restores a state, or applies an entry up to `last_at_start`. */
     raft_index last_at_start;     /* The log's last index when the node started. */
     uint64_t busy_bytes;          /* The state's size when that call began. */
-    uint64_t behind_ms;           /* Since when something that is committed waits here; 0: nothing does. */
-    struct state_hash hash;       /* Of all answers up to `applied`. */
-    struct json_writer result;    /* Of the command being applied; kept to save allocations, unless it is large. */
+    uint64_t behind_ms;           /* The time since which committed entries have been waiting; 0: none are. */
+    struct state_hash hash;       /* The hash of all outcomes up to `applied`. */
+    struct json_writer result;    /* The result of the current command; kept to save allocations, unless it is large. */
     applier_applied tell;         /* NULL during a rebuild. */
     struct fitness *fitness;      /* Borrowed; receives `is_lost`. NULL during a rebuild. */
     const char *(*failure)(const void *state); /* The trait; NULL unless the state machine is a program. */
@@ -70,12 +71,12 @@ void applier_clear(struct applier *applier, const struct machine *machine);
 /* Reports the changes of keys to `observer`, also in the states that replace the current one. */
 void applier_observe(struct applier *applier, const struct key_source *source, const struct key_observer *observer);
 
-/* The state and the table are these from now on, as of the snapshot with that head: perhaps less than was applied before.
- * What was there is not freed; the hash is the caller's to begin anew. */
+/* Replaces the state and the table with those of a snapshot, which may be older than the applied index. Does not free the
+ * previous ones. The caller must reset the hash. */
 void applier_replace(struct applier *applier, const struct machine *machine, void *state, struct sessions *sessions,
                      const struct snapshot_head *head);
 
-/* At a start: the next entry of the log, known to be committed, as it is read from the disk. */
+/* Applies the next entry at a start, as it is read from the disk. The entry must be known to be committed. */
 void applier_replay(struct node *node, const struct raft_entry *entry);
 
 /* Sets the limit from the facts in `node->fitness`. Only lineage.c calls it, because it stores the limit. */
@@ -84,8 +85,8 @@ void applier_update_limit(struct node *node);
 void applier_run(struct node *node);
 /* Like applier_run, for any applier and up to the committed index `last`. The node must not be busy. */
 void applier_run_until(struct node *node, struct applier *applier, raft_index last);
-/* What is committed has waited to be applied for long, without a moment in which all was: a leader like that would answer
- * nobody in time. */
+/* Returns true if the applier has been behind the commit index for long, without catching up once. Such a leader would
+ * respond to no client in time. */
 bool applier_is_slow(const struct node *node);
 /* The disk has read entries. Returns true if they are for the applier, which then owns the array and the reference. */
 bool applier_loaded(struct node *node, struct applier *applier, uint64_t token, struct raft_entry *entries, size_t count,

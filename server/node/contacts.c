@@ -138,7 +138,7 @@ const char *contacts_elsewhere(const struct node *node, const struct members_mem
     return contact != NULL && contact->elsewhere && differs ? listed->url : NULL;
 }
 
-/* It said so itself, with the disk that it has. */
+/* Returns true if the member has announced a URL with its current incarnation, and then sets whether that is `url`. */
 static bool has_said(const struct node *node, const struct members_member *member, const char *url, bool *out_there) {
     const struct contact *contact = contacts_find(node->contacts, member->id);
     if (contact == NULL || contact->told[0] == '\0' || strcmp(contact->incarnation, member->incarnation) != 0) {
@@ -148,7 +148,7 @@ static bool has_said(const struct node *node, const struct members_member *membe
     return true;
 }
 
-/* It has answered lately where the configuration has it. */
+/* Returns true if the member has recently responded at its URL in the configuration, or was never called. */
 static bool is_heard_at_home(const struct node *node, const struct members_member *member) {
     const struct contact *contact = contacts_find(node->contacts, member->id);
     return contact == NULL || (!contact->silent && !contact->elsewhere &&
@@ -223,7 +223,7 @@ static bool is_long_silent(const struct node *node, const struct contact *contac
     return node->now_ms - contact->answered_ms >= node->options.election_timeout_ms;
 }
 
-/* That was not reported yet, and is to be. */
+/* Returns true if this failure is to be logged, and was not logged yet. */
 static bool is_news(const struct node *node, const struct contact *contact, const char *why) {
     if (!contact->silent) {
         return is_long_silent(node, contact);
@@ -232,8 +232,8 @@ static bool is_news(const struct node *node, const struct contact *contact, cons
     return node->now_ms - contact->told_ms >= told_after_ms && strncmp(contact->why, why, sizeof contact->why - 1) != 0;
 }
 
-/* A single failure says little: a slow disk, or a restart that is over soon. Before the cluster is formed, formation tells
- * what is missing. */
+/* A single failure is not logged: it may be a slow disk, or a short restart. Until the cluster is formed, formation.c
+ * reports the missing nodes. */
 void contacts_failed(struct node *node, raft_node_id id, const char *why) {
     struct contact *contact = contacts_find(node->contacts, id);
     if (node->core != NULL && is_news(node, contact, why)) {
@@ -242,7 +242,7 @@ void contacts_failed(struct node *node, raft_node_id id, const char *why) {
         snprintf(contact->why, sizeof contact->why, "%s", why);
         say(node, DIAGNOSTICS_WARNING, id, "does not respond: ", why);
     }
-    /* What it did not answer to an earlier leader says nothing: it may have come back meanwhile. */
+    /* Silence towards an earlier leader does not count, because the member may have come back since. */
     contact->missed = contact->missed || (contact->silent && node_is_leader(node));
     node->contacts->missing = node->contacts->missing || contact->missed;
 }
@@ -257,7 +257,7 @@ bool contacts_next_news(struct node *node, raft_node_id *out_id, bool *out_silen
     for (size_t i = 0; i < contacts->count; i++) {
         struct contact *contact = &contacts->list[i];
         if (!node_is_leader(node) || members_find(members, contact->id) == NULL) {
-            contact->missed = contact->noted = false; /* The next leader tells, if there is something to tell. */
+            contact->missed = contact->noted = false; /* The next leader records the event, if it still applies. */
         }
         contacts->missing = contacts->missing || contact->missed;
         if (contact->missed != contact->noted) {
@@ -271,7 +271,7 @@ bool contacts_next_news(struct node *node, raft_node_id *out_id, bool *out_silen
     return false;
 }
 
-/* Several requests may fail at once: each says only something about the place that it went to. */
+/* Several requests may fail at once. Each is evidence only about the URL that it was sent to. */
 void contacts_missed(struct node *node, raft_node_id id, bool elsewhere, bool absent) {
     struct contact *contact = contacts_find(node->contacts, id);
     if (absent) {

@@ -1,9 +1,12 @@
-/* Who answers and who does not. Reported: one line when a peer falls silent and one when it answers again, however many
- * requests that takes; and one when the reason has changed, as of a node that comes back with a wrong token, but not before
- * the silence is twice as long as at the last line: reasons that take turns make few lines. And for the next request: who
- * is not where the configuration has it is looked for where it has said that it is or --cluster has it, and so on in turn,
- * so that a cluster whose every node has moved finds together. Of two voters the one with the longer log
- * must find the other before anybody can lead. */
+/* Tracks which peers respond, and at which URL.
+ *
+ * It logs one line when a peer falls silent and one when it responds again, however many requests fail in between. It also
+ * logs a new reason, as when a node comes back with a wrong token, but only once the silence is twice as long as at the
+ * last line. So alternating reasons cause few lines.
+ *
+ * If a peer is not found at its URL in the configuration, requests alternate between that and the URL that it has
+ * announced, or that --cluster lists. So a cluster reconnects even if all its nodes have moved. Of two voters, the one with
+ * the longer log must find the other before either can lead. */
 #ifndef RAFTD_CONTACTS_H
 #define RAFTD_CONTACTS_H
 
@@ -28,16 +31,16 @@ struct contact_link {
 
 struct contact {
     raft_node_id id;
-    bool silent;                 /* And that was reported. */
-    char why[CONTACTS_WHY_SIZE]; /* It gives this reason, */
-    uint64_t told_ms;            /* since then. */
-    uint64_t answered_ms;        /* The last answer, or when it was first asked. */
+    bool silent;                 /* The member does not respond, and that was logged. */
+    char why[CONTACTS_WHY_SIZE]; /* The reason in the last line that was logged. */
+    uint64_t told_ms;            /* The time of that line. */
+    uint64_t answered_ms;        /* The time of its last response, or else of the first request. */
     uint64_t absent_number;      /* The node's number when a request last found it absent; 0 if it has responded since. */
-    bool missed;                 /* A request of this node, which leads, failed while it was silent; */
-    bool noted;                  /* and the time line says so. */
-    bool elsewhere;              /* It is called where it said that it is, or else where --cluster has it. */
-    char told[MEMBERS_URL_SIZE]; /* Where it said; empty: it did not. */
-    char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* Who said so. */
+    bool missed;                 /* A request of this node as the leader has failed while the member was silent. */
+    bool noted;                  /* The value of `missed` that was last recorded as an event. */
+    bool elsewhere;              /* Requests go to the URL that it has announced, or else to the one in --cluster. */
+    char told[MEMBERS_URL_SIZE]; /* The URL that it has announced; empty: none. */
+    char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* The incarnation that has announced it. */
     uint64_t announced_ms;                          /* The time at which contacts_note_url recorded that URL, or 0. */
     raft_term plain_term; /* The term in which the other URL may be http although the listed one is https; otherwise 0. */
     struct contact_link link;
@@ -56,9 +59,9 @@ void contacts_clear(struct contacts *contacts);
 /* Returns the record of a member, or NULL if it was never called. It is valid until another record is added. */
 struct contact *contacts_find(const struct contacts *contacts, raft_node_id id);
 
-/* The node is asked something. */
+/* Records that a request is sent to the node. */
 void contacts_asked(struct node *node, raft_node_id id);
-/* A member says that it is found there. Who is no member with that disk is not believed. */
+/* Records the URL that a member has announced. Ignores it unless the configuration has that ID and incarnation. */
 void contacts_moved(struct node *node, const struct members_member *member);
 /* Like contacts_moved, but the URL is called only after the listed one has failed, and only while the member repeats it or
  * responds there. */
@@ -71,24 +74,25 @@ void contacts_keep_old_url(struct node *node, const struct members_member *old, 
 bool contacts_is_downgrade(const struct node *node, const char *listed, const char *other);
 /* Sends the next request for the member to its URL in the configuration. */
 void contacts_prefer_listed(struct node *node, raft_node_id id);
-/* Where else it may be, if it is to be called there; else NULL. Borrowed. */
+/* Returns the member's other URL if the next request should go there, and otherwise NULL. Borrowed. */
 const char *contacts_elsewhere(const struct node *node, const struct members_member *to);
-/* The member that `members` has where `mover` says that it is now, and that is not there any more: it has said so, or
- * `mover` has answered there. 0: none. */
+/* Returns the member that `members` lists at the new URL of `mover`, if it has left that URL: it has announced another one,
+ * or `mover` has responded there. Otherwise returns 0. */
 raft_node_id contacts_gone(const struct node *node, const struct members *members, const struct members_member *mover);
-/* A member of the configuration does not answer, and that was reported. */
+/* Returns true if a member of the configuration does not respond, and that was logged. */
 bool contacts_is_anyone_silent(const struct node *node);
 /* Returns true if a request found the member absent after the node's number was `since`, and it has not responded again. */
 bool contacts_is_absent(const struct node *node, raft_node_id id, uint64_t since);
-/* How many voters there are, and how many of them are not silent, this node among them. */
+/* Returns the number of voters, and sets how many of them are not silent, including this node. */
 size_t contacts_count_voters(const struct node *node, size_t *out_answering);
-/* It answered, or the request failed; `why` is a few words. */
+/* Record that a request has got a response, or has failed. `why` is a few words. */
 void contacts_answered(struct node *node, raft_node_id id);
 void contacts_failed(struct node *node, raft_node_id id, const char *why);
-/* For the time line, on the leader: a member that has fallen silent or answers again, each once. False: there is no more.
- */
+/* Finds the next member that has fallen silent or responds again, for the leader's events. Reports each change once.
+ * Returns false if there is none. */
 bool contacts_next_news(struct node *node, raft_node_id *out_id, bool *out_silent);
-/* The request that failed went there: where to, next time? `absent`: it surely is not there. After contacts_failed. */
+/* Chooses the URL for the next request after a failed one. `elsewhere`: that one went to the member's other URL. `absent`:
+ * the member is certainly not there. Call it after contacts_failed. */
 void contacts_missed(struct node *node, raft_node_id id, bool elsewhere, bool absent);
 
 #endif

@@ -16,7 +16,7 @@
 #include <string.h>
 
 enum {
-    ENTRY_BYTES = 128, /* Around an entry's data: its key, its record, LevelDB's own. */
+    ENTRY_BYTES = 128, /* Overhead of an entry: its key, its record, and LevelDB's own. */
     SMALL_COMMAND_BYTES = 1024
 };
 
@@ -124,7 +124,7 @@ void disk_space_handed_over(struct disk_space *space) {
     space->admitted = 0;
 }
 
-/* Of `room`, less what is on its way to the disk. */
+/* Returns true if `bytes` fit into the free space, after the writes that are in progress. */
 static bool fits(const struct node *node, uint64_t room, uint64_t bytes) {
     uint64_t under_way = node->disk_watch->bytes + node->disk_space->admitted;
     return room > under_way && room - under_way >= bytes;
@@ -179,7 +179,7 @@ bool disk_space_lacks(const struct node *node) {
            node->disk_space->leader_commit > raft_commit_index(node->core);
 }
 
-/* -- The others' -- */
+/* -- The disks of other members -- */
 
 static struct disk_space_peer *find(const struct disk_space *space, raft_node_id id) {
     for (size_t i = 0; i < space->peer_count; i++) {
@@ -214,7 +214,7 @@ void disk_space_heard(struct node *node, raft_node_id id, const struct message_a
     }
 }
 
-/* What was said an election time-out ago tells nothing any more. */
+/* Returns true if the member has reported a full disk. A report expires after an election timeout. */
 static bool is_full(const struct node *node, raft_node_id id) {
     const struct disk_space_peer *peer = find(node->disk_space, id);
     return peer != NULL && node->now_ms < peer->said_ms + node->options.election_timeout_ms;
@@ -308,7 +308,8 @@ static bool have_majority(const struct node *node, const struct raft_status *sta
             has_majority(node, status, configuration->outgoing, configuration->outgoing_count));
 }
 
-/* Asked only when somebody is full: that no majority is heard is another matter, which the consensus module settles. */
+/* Returns true unless full disks leave no majority. The voters are counted only if some disk is full: a majority that is
+ * merely silent is a matter for the consensus module. */
 static bool majority_has_room(const struct node *node) {
     bool somebody = disk_space_is_unwritable(node);
     for (size_t i = 0; i < node->disk_space->peer_count; i++) {
@@ -322,7 +323,7 @@ static bool majority_has_room(const struct node *node) {
     return have_majority(node, &status);
 }
 
-/* The voter with room whose log is the furthest; 0: there is none. */
+/* Returns the voter with free space that has the longest log, or 0. */
 static raft_node_id furthest_with_room(const struct node *node, const struct raft_status *status) {
     const struct raft_configuration *configuration = raft_current_configuration(node->core, NULL);
     const struct raft_peer_status *best = NULL;

@@ -1,22 +1,22 @@
-/* One server of a cluster, as the rest of the program sees it; server/node/turn does what is promised here. It is the only
- * place where the consensus module's actions become I/O. The way of one proposal (docs/architecture.md) runs through here:
+/* One server of a cluster, as the rest of the program sees it; server/node/turn implements this interface. It is the only
+ * place where the consensus module's actions become I/O. Every proposal passes through here (docs/architecture.md):
  * node_propose -> raft -> transport and disk side by side -> commit -> machine -> done.
  *
- * Model. The node owns the consensus module, the machine's state, the cache of recent entries, and everybody who waits:
- * proposals, queries, reads of the log, peers' requests. It is driven by one loop: node_tick begins a turn, calls below
- * gather what happened, node_turn then steps the module, performs its actions once and answers who can be answered.
- * Network, disk and time come in through `struct node_io` and the `now_ms` of calls, so that a simulator can stand in for
- * all three. It has no HTTP and no Raft logic of its own.
+ * Model. The node owns the consensus module, the machine's state, the cache of recent entries, and all pending requests:
+ * proposals, queries, reads of the log, and those of peers. One loop drives it. node_tick begins a turn, and the calls
+ * below collect input. node_turn then steps the module, performs its actions once, and completes the requests that are
+ * ready. Network, disk and time come in through `struct node_io` and the `now_ms` of calls, so that a simulator can replace
+ * all three. The node has no HTTP and no Raft logic of its own.
  *
- * Before a cluster is formed (server/node/membership/formation) the node waits: it answers peers' probes, status and
- * stale-free health, and holds proposals and queries until their time is over.
+ * Until a cluster is formed (server/node/membership/formation), the node waits. It responds to peers' probes and to
+ * requests for status and health, and holds proposals and queries until they time out.
  *
- * Memory. The node takes one reference of each body it is handed and drops it when done. Callbacks' arguments are borrowed
- * for the call. Callbacks run inside node_turn (those of node_read_log and node_watch also inside node_entries_read), never
- * inside the call that asked; they may call node functions except node_turn and node_destroy.
+ * Memory. The node takes one reference of each body that it is given, and drops it when done. Callbacks' arguments are
+ * borrowed for the call. Callbacks run inside node_turn (those of node_read_log and node_watch also inside
+ * node_entries_read), never inside the call that made the request. They may call node functions except node_turn and
+ * node_destroy.
  *
- * Threads: one at a time. See struct node_standby for the only call that may begin inside another.
- */
+ * Threads: one at a time. See struct node_standby for the only call that may begin inside another. */
 #ifndef RAFTD_NODE_H
 #define RAFTD_NODE_H
 
@@ -48,16 +48,17 @@ struct node;
 enum {
     NODE_TIMEOUT_DEFAULT_MS = 5000,
     NODE_TIMEOUT_MAX_MS = 60000,
-    NODE_LOG_LIMIT_DEFAULT = 100, /* Entries in one answer of /v1/log. */
+    NODE_LOG_LIMIT_DEFAULT = 100, /* Entries in one response of /v1/log. */
     NODE_LOG_LIMIT_MAX = 1000,
     NODE_BATCH_ENTRIES_MAX = 4096
 };
 
-/* A cluster founded on another's state, whose --cluster list is not in yet (server/node/membership/admission.h). */
+/* A cluster that was founded on another's state, until all nodes of its --cluster list have joined
+ * (server/node/membership/admission.h). */
 enum node_founding {
     NODE_FOUNDING_NONE,
-    NODE_FOUNDING_RESTORED, /* From a backup: no command before all are in. */
-    NODE_FOUNDING_RECOVERED /* From a lost majority's survivor: it serves alone meanwhile. */
+    NODE_FOUNDING_RESTORED, /* From a backup; it accepts no command until all have joined. */
+    NODE_FOUNDING_RECOVERED /* From the survivor of a lost majority, which serves alone until then. */
 };
 
 /* A node's record of the restored cluster that it has founded or requested to join (server/node/membership/admission.h). */
@@ -92,11 +93,13 @@ struct node_crash {
 struct node_options {
     raft_node_id id;
     const char *url;        /* --advertise. Borrowed for the node's life, like all pointers here. */
-    struct members cluster; /* The --cluster list; of a node alone: itself; with --join empty. */
+    struct members cluster; /* The --cluster list; for a single node, only itself; empty with --join. */
     const char *join_url;   /* --join; NULL: none. Counts on a blank disk only. */
-    uint32_t expect;      /* --expect: so many found a cluster that find each other (server/node/membership/discovery.h), */
-    const char *discover; /* under this name, for messages. 0: --cluster lists them; else that is empty at first. */
-    bool learner;         /* --learner: joins to stay one. */
+    /* --expect: so many nodes that discover each other found a cluster (server/node/membership/discovery.h). `cluster` is
+     * then empty at first. 0: `cluster` lists them. */
+    uint32_t expect;
+    const char *discover; /* The name under which they discover each other, for messages. */
+    bool learner;         /* --learner: joins as a permanent learner. */
     bool replace;         /* --replace: takes the place of the node of this id that lost its disk. */
     bool lacks_tls;       /* The node has raftd's own options and no certificate, so it cannot call an https URL. */
     struct members_profile profile; /* Empty unless the node has a name. */
@@ -104,21 +107,24 @@ struct node_options {
     bool is_reserved;               /* Joins only in the place of an unstarted member (membership/reservations.h). */
     uint32_t founding_delay_ms;     /* A blank node waits this long for a call from a cluster before it founds one. */
     uint64_t backup_version;        /* The version of the file of --restore: higher is newer. 0: no file. */
-    enum node_founding founding;    /* Whether the list is still to be taken in. */
+    enum node_founding founding;    /* Whether the nodes of the list have yet to be admitted. */
     const struct machine *machine;
-    bool sole_voter;         /* Of the newest configuration in its log, all of which is committed, then. */
-    uint32_t founding_level; /* Up to this, no member can run an older program: none of those has this machine. */
-    uint32_t levels_unknown; /* For tests: stands in for a program that knows so many levels of the cluster less. */
+    bool sole_voter; /* It is the only voter of the newest configuration in its log, so the whole log is committed. */
+    uint32_t founding_level; /* No member can run a program from before this level, because those lack this machine. */
+    uint32_t levels_unknown; /* For tests: simulates a program that supports so many fewer feature levels. */
     uint32_t heartbeat_ms;
     uint32_t election_timeout_ms;
-    uint64_t seed;        /* Of election time-outs and of the cluster id. */
+    uint64_t seed;        /* The seed for election timeouts and the cluster ID. */
     uint64_t cache_bytes; /* Recent entries kept in memory once they are on disk and applied (entry_cache.h). */
     struct limits limits;
-    uint64_t snapshot_entries;   /* At least 1. A snapshot is due after so many (server/node/snapshots/snapshots.h), */
-    uint64_t snapshot_log_bytes; /* or after so much of the log, or as much as the state; 0: as said there. */
-    uint32_t batch_entries;      /* In one AppendEntries; 0: NODE_BATCH_ENTRIES_MAX, which is the most. */
-    uint32_t piece_bytes;        /* Of a snapshot in one request; 0: MESSAGE_CHUNK_BYTES_MAX, which is the most. */
-    uint32_t journal_changes;    /* For tests: replaces KEY_JOURNAL_CHANGES unless it is 0. */
+    /* At least 1. A snapshot is due after so many entries (server/node/snapshots/snapshots.h). */
+    uint64_t snapshot_entries;
+    /* One is also due after so many bytes of log, or the state's size if that is larger. 0: the default of
+     * snapshot_policy.h. */
+    uint64_t snapshot_log_bytes;
+    uint32_t batch_entries;   /* In one AppendEntries; 0: NODE_BATCH_ENTRIES_MAX, which is the most. */
+    uint32_t piece_bytes;     /* Bytes of a snapshot in one request; 0: MESSAGE_CHUNK_BYTES_MAX, which is the most. */
+    uint32_t journal_changes; /* For tests: replaces KEY_JOURNAL_CHANGES unless it is 0. */
 
     struct node_provisional provisional;        /* The record on disk. */
     struct node_lineage lineage;                /* The record on disk. */
@@ -141,13 +147,13 @@ struct node_standby {
 struct node_io {
     struct transport transport;
     struct disk disk;
-    /* Where snapshots lie; opened with the one that the store names. Outlives the node, like everything here. */
+    /* The directory of snapshots, opened with the one that the store names. Outlives the node, like everything here. */
     struct snapshot_directory *snapshots;
-    /* Answers a peer's request that came in by node_receive. Borrowed for the call. */
+    /* Sends the response to a peer's request from node_receive. The response is borrowed for the call. */
     void (*reply)(void *context, uint64_t ticket, const struct message_answer *answer);
     void *reply_context;
     const struct diagnostics *diagnostics; /* NULL: silent. */
-    /* Fills `bytes` with what nobody can guess (cluster id). Tests and the simulator bring a seeded one. */
+    /* Fills `bytes` with unpredictable data (cluster ID). Tests and the simulator use a seeded generator. */
     void (*random)(void *context, void *bytes, size_t size);
     void *random_context;
     /* Microseconds on a clock that only runs forward, never 0; for what is measured, and for how much is applied at once.
@@ -179,20 +185,19 @@ struct node_io {
  * another machine (sentence in `out_message`). */
 struct node *node_create(const struct node_options *options, const struct node_io *io, struct storage *storage,
                          uint64_t now_ms, struct storage_message *out_message);
-void node_destroy(struct node *node); /* NULL is a no-op. Everybody must have been answered (node_shut_down). */
+void node_destroy(struct node *node); /* NULL is a no-op. All requests must have been completed (node_shut_down). */
 
 /* -- The loop -- */
 
-/* Begins a turn: the time is now. Call it after waiting, before anything that came meanwhile is handed in: promises to a
- * leader are counted from this time. Whose time is over counts as silent only in node_turn: what it sent may have waited
- * here. */
+/* Begins a turn at the current time. Call it after waiting and before passing in any input, because promises to a leader
+ * are counted from this time. A peer times out only in node_turn, since its messages may be among that input. */
 void node_tick(struct node *node, uint64_t now_ms);
-/* Ends it: steps the consensus module with all that was gathered and performs its actions once. The time is read anew,
- * after the last query was handed in: leases are judged by it. */
+/* Ends the turn: steps the consensus module with all input, and performs its actions once. `now_ms` must be read again
+ * after the last query was passed in, because leases are checked against it. */
 void node_turn(struct node *node, uint64_t now_ms);
-/* When node_turn should run next if nothing happens before. */
+/* Returns when node_turn should run next if no input arrives before. */
 uint64_t node_next_deadline_ms(const struct node *node);
-/* True: something was gathered that node_turn has not seen yet. */
+/* Returns true if there is input that node_turn has not processed yet. */
 bool node_has_work(const struct node *node);
 /* Returns the event that needs a turn, while a service's program runs a query. Otherwise its `fd` is -1. */
 struct pollfd node_get_query_event(const struct node *node);
@@ -200,32 +205,31 @@ struct pollfd node_get_query_event(const struct node *node);
 /* -- From disk and network -- */
 
 void node_written(struct node *node, uint64_t number);
-/* Part of a large write is on disk. */
+/* Reports that a part of a large write is on disk. */
 void node_disk_moves(struct node *node);
-/* What the disk has room for, all writes reported so far included. Never told: for everything. */
+/* Reports the free disk space after all writes that were reported so far. Until the first call, space is unlimited. */
 void node_room(struct node *node, const struct storage_room *room);
 void node_entries_read(struct node *node, uint64_t token, struct raft_entry *entries, size_t count,
                        struct buffer *buffer); /* Takes over the array and the reference. */
-/* The end of a transport.send. `answer` is borrowed and NULL unless answered; `why` is a few words ("connection refused"),
- * never NULL. */
+/* Reports the end of a transport.send. `answer` is borrowed, and is NULL if there was no response. `why` is a few words
+ * ("connection refused"), and never NULL. */
 void node_answered(struct node *node, uint64_t token, enum transport_end end, const struct message_answer *answer,
                    const char *why);
-/* A peer's request; io.reply answers it exactly once with `ticket` (never 0). Borrowed: what is needed longer is copied or
- * retained (`body`). */
+/* Handles a peer's request. io.reply is called exactly once for it, with `ticket` (never 0). The request is borrowed: the
+ * node copies what it needs longer, or retains `body`. */
 void node_receive(struct node *node, const struct message_request *request, struct buffer *body, uint64_t ticket);
 /* Reports that a peer has closed a connection that it had used for several requests. Its process may have ended. */
 void node_peer_disconnected(struct node *node, raft_node_id id);
 
-/* -- From clients. Every call is answered exactly once by its callback, at the latest at its time-out, unless it is
- * cancelled. -- */
+/* -- From clients. Each call's callback runs exactly once, at the latest at its timeout, unless it is cancelled. -- */
 
-/* The end of a batch of commands: one line for each, in order. */
+/* Receives the outcomes of a batch of commands: one for each, in order. */
 typedef void (*node_propose_done)(void *context, const struct message_outcome *outcomes, size_t count);
 
-/* How long a client waits, and whether another node may be asked for it. */
+/* How long a client waits, and whether its request may be forwarded to another node. */
 struct node_wait {
     uint32_t timeout_ms; /* Above 0. */
-    bool forward;        /* False: a node that does not lead refuses. */
+    bool forward;        /* False: a node that does not lead rejects the request. */
 };
 
 /* Receives the commands of a proposal and their outcomes, exactly once: before `done`, and also after node_cancel or
@@ -241,9 +245,9 @@ struct node_proposal {
     const struct json_span
         *commands; /* Each one scanned JSON value inside the body, checked by the machine with node_check. */
     size_t count;
-    /* What makes a retry of each known (§6.3): it is answered with the first answer, `duplicate`. NULL: nothing does. Keys
-     * lie inside the body (origin_with_key). One that opens or closes a session has an empty command, and needs no body: it
-     * is answered by the session's index, or session_expired when there is none to close. */
+    /* Identifies the retries of each command (§6.3), which get the first outcome with `duplicate`. NULL: no command has an
+     * origin. Keys lie inside the body (origin_with_key). An origin that opens or closes a session has an empty command,
+     * and needs no body. Its outcome is the session's index, or session_expired if there is none to close. */
     const struct origin *origins;
     /* For the forwarded requests of several clients: true for each command that begins a request. NULL: one request. */
     const bool *starts;
@@ -253,7 +257,8 @@ struct node_proposal {
     struct node_observer observer;  /* May be zero. */
 };
 
-/* Any role: a follower passes them to the leader; without a leader they are held. Answers a ticket for node_cancel. */
+/* Proposes commands in any role: a follower forwards them, and without a leader they are held. Returns a ticket for
+ * node_cancel. */
 uint64_t node_propose(struct node *node, const struct node_proposal *proposal, struct node_wait wait,
                       node_propose_done done, void *context);
 
@@ -262,19 +267,20 @@ bool node_has_room(const struct node *node, uint64_t bytes);
 /* Returns the limit of the queue, --max-queued-bytes. */
 uint64_t node_queued_bytes_max(const struct node *node);
 
-/* Raises the cluster's level to the newest that this program knows, for good: older programs cannot go on from there. The
- * result is {"level":N}, also when the cluster has it already. level_too_low: some member does not know it, or is silent.
- */
+/* Raises the cluster's level to the newest that this program supports. That is permanent: older programs cannot continue
+ * from there. The result is {"level":N}, also if the cluster has it already. Fails with level_too_low if a member does not
+ * support it, or is silent. */
 uint64_t node_upgrade(struct node *node, struct node_wait wait, node_propose_done done, void *context);
 
-/* The command that was proposed with that ticket is traced from here to the client, on all nodes that know how. At once
- * after node_propose, and only of one command. */
+/* Traces the command with that ticket until its response, on all nodes that support tracing. Call it directly after
+ * node_propose, and only for a single command. */
 void node_trace(struct node *node, uint64_t ticket);
-/* What this node noted of the traced write at that index; false: nothing. */
+/* Reads this node's steps of the traced write at that index. Returns false if there are none. */
 bool node_trace_read(const struct node *node, raft_index index, struct trace *out_trace);
 
-/* Would the machine take this command? False: `out_problem` is invalid_command with the machine's sentence. If it has
- * `check`, the node must not be busy. `*out_may_ignore` is false if machine_list_ignored is known to list nothing. */
+/* Returns true if the state machine would accept this command. Otherwise `out_problem` is invalid_command with the
+ * machine's message. If the machine has `check`, the node must not be busy. `*out_may_ignore` is false if
+ * machine_list_ignored is known to list nothing. */
 bool node_check(const struct node *node, struct json_span command, bool *out_may_ignore, struct problem *out_problem);
 
 /* Returns true during a call of the state machine (struct node_standby). */
@@ -285,7 +291,7 @@ bool node_is_preparing(const struct node *node);
 /* Returns true if that call applies an entry that was in the log at the start. */
 bool node_is_replaying(const struct node *node);
 enum { NODE_HUNG_MS = 30000 }; /* Duration of one such call after which another node should lead. */
-/* The machine's, until the next turn. The node must not be busy. */
+/* Returns the machine's state, which is valid until the next turn. The node must not be busy. */
 const void *node_machine_state(const struct node *node);
 /* Keeps that state from being destroyed if a snapshot replaces it. A caller that keeps references into the state beyond
  * this turn takes a hold, and releases it after dropping them, before node_destroy. Releasing NULL is a no-op. */
@@ -339,15 +345,15 @@ void node_set_anonymous(struct node *node, uint64_t ticket, bool is_anonymous);
 
 struct node_query_answer {
     struct problem problem; /* PROBLEM_NONE: done. */
-    raft_index index;       /* Applied when the query was answered. */
-    raft_term term;         /* Of the entry at index. */
+    raft_index index;       /* The applied index when the query ran. */
+    raft_term term;         /* The term of the entry at `index`. */
     struct json_span result;
 };
 typedef void (*node_query_done)(void *context, const struct node_query_answer *answer);
 
-/* What is asked, and how new the state has to be for it. Borrowed for the call; of the body one reference is taken. */
+/* A query, and how recent the state must be for it. Borrowed for the call; one reference of the body is taken. */
 struct node_query {
-    struct buffer *body;    /* NULL: the machine is not asked, and `done` may look at the state itself. */
+    struct buffer *body;    /* NULL: the state machine is not called, and `done` may read the state itself. */
     struct json_span query; /* One scanned JSON value inside the body. */
     /* Not 0: in place of a query, the last applied proposal of that session. The result is the object
      * {"session","seq","index","term","result"} ("result_omitted":true when it was not kept), before the first one
@@ -357,7 +363,7 @@ struct node_query {
     enum node_consistency consistency;
     enum node_catch_up catch_up;
     bool reads_keys;      /* The query is one of `hashmap`, for a service's keys. The program does not see it. */
-    raft_index min_index; /* Nothing older is told. */
+    raft_index min_index; /* The state must have at least this index. */
     struct node_wait wait;
 };
 
@@ -393,134 +399,139 @@ uint64_t node_read_log(struct node *node, raft_index from, size_t limit, node_lo
 
 struct node_transfer_answer {
     struct problem problem; /* PROBLEM_NONE: done. */
-    raft_node_id leader;    /* Who leads now, */
-    raft_term term;         /* and in which term. */
+    raft_node_id leader;    /* The new leader. */
+    raft_term term;         /* The new leader's term. */
 };
 typedef void (*node_transfer_done)(void *context, const struct node_transfer_answer *answer);
 
-/* Hands leadership over to the voter `to`, 0: to the one whose log is the furthest (§3.10). Any role: a follower asks the
- * leader. Meanwhile the leader holds what is proposed to it. */
+/* Transfers the leadership to the voter `to`, or for 0 to the one with the longest log (§3.10). A follower forwards the
+ * request to the leader. The leader holds new proposals during the transfer. */
 uint64_t node_transfer(struct node *node, raft_node_id to, struct node_wait wait, node_transfer_done done, void *context);
 
 struct node_change_answer {
     struct problem problem; /* PROBLEM_NONE: done. */
-    raft_index index;       /* Of the configuration that says so, committed. */
+    raft_index index;       /* The index of the committed configuration with these members. */
     struct members members;
-    bool unchanged; /* It was so before: there was nothing to do. */
+    bool unchanged; /* The members were as requested already. */
 };
 typedef void (*node_change_done)(void *context, const struct node_change_answer *answer);
 
-/* Changes who the members are (ch. 4). Any role: a follower asks the leader. Answers when the new configuration is
- * committed. One change at a time: another one meanwhile is change_in_progress. */
+/* Changes the members (ch. 4). A follower forwards the request to the leader. Completes when the new configuration is
+ * committed. Only one change runs at a time; another one fails with change_in_progress. */
 uint64_t node_change(struct node *node, const struct change *change, struct node_wait wait, node_change_done done,
                      void *context);
 
 struct node_snapshot_answer {
     struct problem problem; /* PROBLEM_NONE: done. */
     struct storage_snapshot snapshot;
-    struct snapshot_file *file; /* The callback's to close, if it was asked for; else NULL. */
+    struct snapshot_file *file; /* NULL unless `open` was set. The callback must close it. */
     bool is_stale;              /* No leader confirmed in time that the file covers all committed commands. */
 };
 typedef void (*node_snapshot_done)(void *context, const struct node_snapshot_answer *answer);
 
-/* A snapshot of this node that covers all that is committed now, whoever leads; where no leader can be asked within a
- * second, what this node has applied by then. Taken, unless there is one; done when it counts. `open`: its file as well,
- * checked. `timeout_ms` 0: however large it is (SNAPSHOT_REQUESTS_FILE_MS). */
+/* Requests a snapshot of this node that covers all that is committed now, whichever node leads. If no leader responds
+ * within a second, it covers what this node has applied by then. An existing snapshot is used if it suffices; a new one is
+ * done once the store names it. With `open`, the callback also gets the verified file. A `timeout_ms` of 0 allows for any
+ * size (SNAPSHOT_REQUESTS_FILE_MS). */
 uint64_t node_snapshot(struct node *node, bool open, uint32_t timeout_ms, node_snapshot_done done, void *context);
 
-/* Of an open file. */
+/* A chunk to read from an open snapshot file. */
 struct node_snapshot_piece {
     struct snapshot_file *file;
     uint64_t offset;
-    char *bytes; /* `size` of them are put here. */
+    char *bytes; /* Receives `size` bytes. */
     size_t size;
     void (*done)(void *context, bool read); /* Never inside node_snapshot_read. False: the disk failed, or it has ended. */
     void *context;
 };
 
-/* Reads it on a disk thread. The file and the bytes are that one's until it is done. False: the threads have ended. */
+/* Reads the chunk on a disk thread, which uses the file and the buffer until `done`. Returns false if the threads have
+ * ended. */
 bool node_snapshot_read(struct node *node, const struct node_snapshot_piece *piece);
-/* Closes it on a disk thread: the last one to close a large file that was removed waits until its space is given back. NULL
- * is a no-op. */
+/* Closes the file on a disk thread, because the last close of a large deleted file blocks until its space is freed. NULL is
+ * a no-op. */
 void node_snapshot_close(struct node *node, struct snapshot_file *file);
 /* Reports that the caller has closed the file of that index itself. */
 void node_snapshot_closed(struct node *node, raft_index index);
-/* The disk's threads have ended: what is to be closed from here on is closed at once. */
+/* Reports that the disk's threads have ended. From now on, files are closed at once. */
 void node_disk_ended(struct node *node);
 
-/* Whom a watch's commands go to. */
+/* The receiver of a watch's commands. */
 struct node_watcher {
     void *context;
     struct account_client *client; /* Commands wait for space in its account; may be NULL. */
     /* The watch has begun; the first command will have index `next` or a higher one. */
     void (*opened)(void *context, raft_index next);
-    /* The next committed command, applied here. False: it was taken, but there is no room for more; none come until
-     * node_watch_resume. */
+    /* Receives the next committed command, once it is applied here. Returns false if it has accepted this one but has no
+     * space for more; none follow until node_watch_resume. */
     bool (*command)(void *context, const struct raft_entry *entry);
-    /* No more will come: the log no longer has what is next (compacted, `first_index` says where it begins; 0 otherwise),
-     * the node waits to form (not_ready) or ends (shutting_down). Without `opened` before, the watch never began. */
+    /* Reports the end of the watch. Either the log no longer has the next entry (compacted), or the node waits to form
+     * (not_ready), or it stops (shutting_down). `first_index` is the start of the log for compacted, and otherwise 0. If
+     * `opened` was not called before, the watch never began. */
     void (*ended)(void *context, const struct problem *problem, raft_index first_index);
 };
 
-/* Every committed command from `from` on, in order and without gaps, for as long as the watcher likes; 0: those after all
- * that is committed now, or, where no leader can be asked within a second, after what is applied here by then. Any role; a
- * `from` beyond the log's end waits. No-ops and configurations are passed over. Ends by `ended` or by node_cancel, after
+/* Delivers every committed command from `from` on, in order and without gaps, until it is cancelled. For 0, it starts after
+ * all that is committed now or, if no leader responds within a second, after what is applied here by then. Works in any
+ * role; a `from` beyond the log's end waits. No-ops and configurations are skipped. Ends with `ended` or node_cancel, after
  * either of which no callback is called. */
 uint64_t node_watch(struct node *node, raft_index from, const struct node_watcher *watcher);
-/* There is room again. Not from inside the callbacks. */
+/* Resumes a watch whose watcher has space again. Do not call it from inside the callbacks. */
 void node_watch_resume(struct node *node, uint64_t ticket);
 
 enum {
-    NODE_QUERY_WATCH_PAUSE_MS = 20,    /* Equal queries are read anew once in this time at most. */
+    NODE_QUERY_WATCH_PAUSE_MS = 20,    /* The shortest interval between two runs of equal queries. */
     NODE_QUERY_WATCH_SILENT_MS = 30000 /* Timeout for the first result of a streamed query. */
 };
 
 /* A result of a query that is watched. */
 struct node_query_result {
-    raft_index index; /* The state has it at this index, */
-    raft_term term;   /* whose entry is of this term. */
+    raft_index index; /* The index of the state that has this result. */
+    raft_term term;   /* The term of the entry at `index`. */
     struct json_span result;
-    struct sessions_hash hash; /* Of the result's bytes: the same on every node. */
+    struct sessions_hash hash; /* The hash of the result's bytes, which is the same on every node. */
 };
 
-/* Whom the results of a watched query go to. */
+/* The receiver of a watched query's results. */
 struct node_query_watcher {
     void *context;
     struct account_client *client; /* Results wait for space in its account; may be NULL. */
     /* The result was read, and it is the one that the watcher knows. Called once, in place of the first `result`. */
     void (*known)(void *context, raft_index index);
-    /* Another result than the last one told. False: it was taken, but there is no room for more; none come until
-     * node_watch_query_resume, and then the newest. */
+    /* Receives a result that differs from the last one. Returns false if it has accepted this one but has no space for
+     * more; none follow until node_watch_query_resume, and then the newest does. */
     bool (*result)(void *context, const struct node_query_result *result);
-    /* No more will come: the machine refuses the query, its first read failed as node_query's may, the node ends
-     * (shutting_down), or has an outage (server/node/outage.h). */
+    /* Reports the end of the watch: the machine rejects the query, its first read has failed as that of node_query may, the
+     * node stops (shutting_down), or it has an outage (server/node/outage.h). */
     void (*ended)(void *context, const struct problem *problem);
     /* Replaces `ended` if a service refuses the query deliberately; may be NULL. */
     void (*refused)(void *context, const struct message_outcome *refusal);
 };
 
-/* The result of a query, and each newer one, for as long as the watcher likes. Results in between may be left out, the last
- * one never is. What is told never comes from an earlier state than what was told before. After a state that differed from
- * the majority's was repaired, its result is told again. The query is read anew whenever its result may have changed: once
- * for all who watch the same bytes, and at most every NODE_QUERY_WATCH_PAUSE_MS. Ends by `ended` or by node_cancel, after
- * either of which no callback is called.
+/* Delivers the result of a query, and each newer one, until it is cancelled. Intermediate results may be skipped, but never
+ * the last one. A result never comes from an earlier state than the previous result. After a diverged state was repaired,
+ * its result is delivered again. The query runs again whenever its result may have changed: once for all watchers of the
+ * same bytes, and at most every NODE_QUERY_WATCH_PAUSE_MS. Ends with `ended` or node_cancel, after either of which no
+ * callback is called.
  *
- * Consistency and time are the first result's. `known`: the hash of the result that the watcher has; NULL: it has none. */
+ * The query's consistency and timeout apply to the first result. `known` is the hash of the result that the watcher has, or
+ * NULL. */
 uint64_t node_watch_query(struct node *node, const struct node_query *query, const struct sessions_hash *known,
                           const struct node_query_watcher *watcher);
-/* There is room again. Not from inside the callbacks. */
+/* Resumes a watch whose watcher has space again. Do not call it from inside the callbacks. */
 void node_watch_query_resume(struct node *node, uint64_t ticket);
-/* Up to which index the result last told (or known) is known to be the newest. 0: it is not known just now. */
+/* Returns the index up to which the watcher's result is known to be the newest, or 0 if that is not known at the moment. */
 raft_index node_watch_query_index(const struct node *node, uint64_t ticket);
 
-/* The client is gone: its callback will not be called. What it proposed goes on. Unknown tickets are ignored. */
+/* Cancels a request whose client is gone, so that its callback is not called. Its proposed commands continue. Unknown
+ * tickets are ignored. */
 void node_cancel(struct node *node, uint64_t ticket);
-/* The same, but for what has not left this node's queue, where it waits for a leader: that is never proposed. For clients
- * that do not name what they repeat, and would overwrite what came meanwhile. Returns false if the request has taken
- * effect, or still may. */
+/* Like node_cancel, but commands that still wait for a leader in this node's queue are never proposed. This is for clients
+ * whose retries carry no identity, so that a late command would overwrite newer writes. Returns false if the request has
+ * taken effect, or still may. */
 bool node_withdraw(struct node *node, uint64_t ticket);
 
-/* -- Looking -- */
+/* -- Status -- */
 
 void node_status(const struct node *node, struct node_status *out_status);
 
@@ -529,49 +540,53 @@ const struct node_metrics *node_measures(const struct node *node);
 /* Returns the counts of a service's operations. They are borrowed, and may be read while the node is busy. */
 struct operation_stats *node_get_operation_stats(const struct node *node);
 
-/* What happened to this node in the last day, oldest first; answers how many, and the node's time. */
+/* Copies this node's events of the last day, oldest first, and sets the node's time. Returns their number. */
 size_t node_events(const struct node *node, struct event out_events[EVENTS_MAX], uint64_t *out_now_ms);
 
-/* The last failover as this node saw it (server/node/failovers.h), and the node's time. False: it saw none. */
+/* Reads the last failover that this node saw (server/node/failovers.h), and the node's time. Returns false if it saw
+ * none. */
 bool node_failover(const struct node *node, struct failover *out_failover, uint64_t *out_now_ms);
 
-/* For the headers of every answer. */
+/* The facts for the header fields of every response. */
 struct node_brief {
     const char *cluster_id; /* Borrowed until the next turn; empty: outside a cluster. */
     raft_node_id id;
     raft_node_id leader;
     raft_term term;
     raft_index applied_index;
-    bool removed;        /* From its cluster. */
+    bool removed;        /* The node was removed from its cluster. */
     bool awaits_members; /* The cluster was restored, and rejects commands until all members have joined. */
 };
 void node_brief(const struct node *node, struct node_brief *out_brief);
 
-/* True when a leader is known and everything committed when this node started is applied; else a sentence in `out_why`. */
+/* Returns true if a leader is known, and all that was committed when this node started is applied. Otherwise writes the
+ * reason to `out_why`. */
 bool node_ready(const struct node *node, char *out_why, size_t why_size);
 
-/* The event after the first `*inout_count` that were noted, which is counted then; those that are not kept any more are
- * passed over. False: there is none. */
+/* Reads the event after the first `*inout_count`, and advances that count. Skips events that are no longer kept. Returns
+ * false if there is none. */
 bool node_event(const struct node *node, uint64_t *inout_count, struct event *out_event);
 
 /* -- Finding others under one name (server/node/membership/discovery.h) -- */
 
-/* The name is to be looked up now; asked again, not before DISCOVERY_LOOKUP_MS have passed. */
+/* Returns true if the caller should resolve the name now. It then returns false for at least DISCOVERY_LOOKUP_MS. */
 bool node_searches(struct node *node);
-/* What the name stands for, this node's own place among them; or a sentence why that is not known (else empty). */
+/* Reports the URLs that the name resolves to, including this node's own. `why` is the reason for a failed lookup, or
+ * empty. */
 void node_found(struct node *node, const char *const *urls, size_t count, const char *why);
 
-/* Restored or recovered, and not all of the list vote yet, or the level of a restored cluster is still to be raised. */
+/* Returns true if the cluster was restored or recovered, and not all nodes of the list vote yet, or if the level of a
+ * restored cluster has yet to be raised. */
 bool node_is_taking_in(const struct node *node);
 /* Returns true if the node has given up its provisional cluster. The driver then shuts it down, replaces its store with a
  * blank one, and creates it again with the same record. */
 bool node_must_start_over(const struct node *node);
 
-/* The option that says of other nodes what counts on a blank disk only, "--join", "--discover" or "--cluster", though this
- * node is in a cluster already and its only member; NULL: there is none. */
+/* Returns "--join", "--discover" or "--cluster" if that option names other nodes, but is ignored because it applies only to
+ * a blank disk, and this node is already the only member of a cluster. Otherwise returns NULL. */
 const char *node_ignored_option(const struct node *node);
 
-/* The URL of member `id`, from the configuration or the --cluster list; NULL when unknown. */
+/* Returns the URL of member `id` from the configuration or the --cluster list, or NULL. */
 const char *node_member_url(const struct node *node, raft_node_id id);
 /* Returns the peer URL that a named member, also this one, has announced in the last election timeouts, or NULL. Borrowed.
  */
@@ -603,13 +618,13 @@ enum node_departure {
 };
 /* Returns what it takes for this node to stop. */
 enum node_departure node_departure(const struct node *node);
-/* Refuses with shutting_down what is queued here and what comes from now on. What is in a log, or with the leader, has
- * NODE_SHUT_DOWN_GRACE_MS to get its answer in later turns; after that it is shutting_down with an unknown outcome. A
- * leader hands over (§3.10). */
+/* Begins the shutdown: rejects queued and new requests with shutting_down. Commands that are in a log, or with the leader,
+ * have NODE_SHUT_DOWN_GRACE_MS to complete in later turns. After that they fail with shutting_down and an unknown outcome.
+ * A leader transfers its leadership (§3.10). */
 void node_shut_down(struct node *node);
-/* After node_shut_down: leadership is handed over, what was proposed under it has its answer, and the next leader has
- * committed what it needed this node for; or none of that will be. Until then other nodes must be able to reach this one.
- */
+/* After node_shut_down, returns true once the leadership is transferred, its proposals are completed, and the next leader
+ * has committed what it needed this node for; or once none of that will happen. Until then, other nodes must be able to
+ * reach this one. */
 bool node_may_end(const struct node *node);
 /* Returns true while a leader hands its state over (server/node/handover.h), which extends a shutdown. */
 bool node_is_handing_over(const struct node *node);

@@ -1,12 +1,12 @@
-/* This node's own state when it differs from the majority's: the leader has told it, or it leads and found it out itself
- * (docs/troubleshooting.md, "When a node's state differs").
+/* Tracks whether this node's state differs from the majority's. The leader reports that to a follower, and detects it for
+ * itself (docs/troubleshooting.md, "When a node's state differs").
  *
- *     well --- told that it differs ---> out of service --- a snapshot takes the state's place ---> applies once more
- *      ^                                                                                                |
- *      +------ the leader says that it agrees, and as much is applied as was before <-------------------+
+ *     healthy --- diverges ---> out of service --- a snapshot replaces the state ---> applies the log again
+ *      ^                                                                                       |
+ *      +--- the leader confirms its hash, and it has applied as much as before <---------------+
  *
- * Out of service it answers no query, takes, hands out and sends no snapshot and does not campaign; it stores, acknowledges
- * and votes as before. None of this is kept over a restart: what a node then has is judged anew. */
+ * While it is out of service, it serves no query, neither takes nor serves nor sends a snapshot, and does not campaign. It
+ * stores, acknowledges and votes as before. None of this survives a restart, after which the state is checked again. */
 #ifndef RAFTD_STATE_DIFFERS_H
 #define RAFTD_STATE_DIFFERS_H
 
@@ -19,7 +19,7 @@ struct state_differs {
     raft_term term;     /* The term of the leader's last verdict. */
     raft_round round;   /* The round of the request with that verdict. */
     uint64_t report_ms; /* When the last report went to a leader. */
-    bool report_round;  /* Which one is to go next: the roundest, or the newest. */
+    bool report_round;  /* Selects the hash for the next report: that at the roundest index, or the newest. */
 
     raft_index applied_at_report; /* The applied index at `report_ms`. */
     raft_index reported;          /* The index of the last report. */
@@ -27,22 +27,23 @@ struct state_differs {
     raft_index repaired_since;    /* The index at which the last of them began. */
 };
 
-/* This node's state differs since that index. True: that is new, and its snapshots are not to be trusted either. */
+/* Records that this node's state differs since that index. Returns true if that is new; its snapshots must then be
+ * distrusted too. */
 bool state_differs_begin(struct node *node, raft_index since);
 /* Records that this node's state hash at `index` is the majority's. */
 void state_differs_agrees(struct node *node, raft_index index);
-/* What an append_entries of the leader says of it, if anything. True as above. */
+/* Records the verdict in the leader's AppendEntries, if it has one. Returns true like state_differs_begin. */
 bool state_differs_told(struct node *node, const struct message_request *request);
-/* What an append answer reports, now and then. */
+/* Adds a report of the state hash to a response to AppendEntries, from time to time. */
 void state_differs_complete_answer(struct node *node, struct message_answer *answer);
 
-/* -- For the applier, and those who replace the state -- */
+/* -- For the applier, and for the code that replaces the state -- */
 
-/* A snapshot takes the place of a state that has more applied. */
+/* Records that a snapshot replaces a state with a higher applied index. */
 void state_differs_step_back(struct node *node);
-/* The entry at `index` is being applied for the first time. */
+/* Returns true if the entry at `index` is being applied for the first time. */
 bool state_differs_is_news(const struct node *node, raft_index index);
-/* An outcome of a state that is known to differ is not told. */
+/* Withholds the outcome from the client if the state is known to differ. */
 void state_differs_doubt(const struct node *node, struct message_outcome *outcome);
 
 #endif

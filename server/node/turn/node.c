@@ -127,8 +127,8 @@ struct node *node_create(const struct node_options *options, const struct node_i
 
 /* -- The life of a batch -- */
 
-/* The log has lost its entries from `next` on, or all of them: then a snapshot took their place. Whatever this node derives
- * from entries in the log forgets them here. */
+/* Drops all that this node derives from the entries from `next` on, which the log has lost. With `all`, a snapshot has
+ * replaced the whole log. */
 static void forget_entries(struct node *node, raft_index next, bool all) {
     if (all) {
         entry_cache_restart(&node->cache, next);
@@ -141,7 +141,7 @@ static void forget_entries(struct node *node, raft_index next, bool all) {
     lineage_truncate(node, next);
 }
 
-/* The node's own copies of what the log now ends with. */
+/* Updates the node's own copies of the end of the log. */
 static void keep_entries(struct node *node, const struct raft_actions *actions) {
     const raft_index members_index = members_history_current(&node->members_history)->index;
     if (actions->replaced_by.index != 0) {
@@ -162,7 +162,8 @@ static void keep_entries(struct node *node, const struct raft_actions *actions) 
         }
     }
     if (members_history_current(&node->members_history)->index != members_index) {
-        node->work = true; /* Whoever goes by the members has had its turn: one that has moved says so, for instance. */
+        /* The parts that depend on the members have already run, such as the one that announces a new URL. */
+        node->work = true;
     }
 }
 
@@ -185,7 +186,7 @@ static void write_batch(struct node *node, const struct raft_actions *actions) {
     }
     uint64_t number = node_write(node, &write);
     if (actions->write == 0) {
-        /* Not the core's. Those of its own that are under way count as done one later from here on: with this one. */
+        /* The write is not the core's. Its pending writes now count as done one number later, together with this one. */
         node->core_write_offset++;
     } else {
         assert(number == actions->write + node->core_write_offset);
@@ -195,7 +196,7 @@ static void write_batch(struct node *node, const struct raft_actions *actions) {
     snapshot_receipt_write_begun(node, &write, number);
 }
 
-/* The first entry that a follower which is sent entries ahead has not got; UINT64_MAX: none, or another node leads. */
+/* Returns the first entry that a follower in RAFT_REPLICATE lacks, or UINT64_MAX if there is none or another node leads. */
 static raft_index first_wanted(const struct node *node) {
     struct raft_status status;
     raft_status(node->core, &status);
@@ -209,7 +210,7 @@ static raft_index first_wanted(const struct node *node) {
     return wanted;
 }
 
-/* What a machine far behind has still to apply goes last, but it goes: it is read from the disk then. */
+/* Entries that a lagging state machine still has to apply are evicted last. It then reads them from the disk. */
 static void evict(struct node *node) {
     if (entry_cache_is_full(&node->cache)) {
         raft_index stable = MIN(raft_persisted_index(node->core), raft_commit_index(node->core));
@@ -221,7 +222,7 @@ static void evict(struct node *node) {
     }
 }
 
-/* The only place where actions become I/O, in the order that raft.h asks for. */
+/* Performs the actions in the order that raft.h requires. This is the only place where they become I/O. */
 static void perform_actions(struct node *node) {
     const struct raft_actions *actions = raft_take_actions(node->core);
     keep_entries(node, actions);
@@ -250,7 +251,8 @@ static void perform_actions(struct node *node) {
     member_change_leader_append_due(node);
 }
 
-/* While it catches up, its log may tell of the time when another disk had its id. */
+/* Returns true if the configuration lists another incarnation under this node's ID. That happens while it catches up with
+ * entries from before its disk was replaced. */
 static bool is_stranger(const struct node *node) {
     const struct members_member *listed =
         members_find(&members_history_current(&node->members_history)->members, node->options.id);
@@ -272,16 +274,17 @@ void node_peer_disconnected(struct node *node, raft_node_id id) {
     }
 }
 
-/* Whose state differs, or is far behind, may still be the only one left with all that is committed. When nobody else has
- * come to lead for long it stands after all; the one that differs hands over as soon as it leads. */
+/* Returns true if there has been no leader for long, so that this node campaigns although it is unfit. A node that has
+ * diverged, or is far behind, may be the only one left with all committed entries. A diverged one transfers the leadership
+ * as soon as it has it. */
 static bool is_last_resort(const struct node *node) {
     uint64_t silence_ms = 2 * (uint64_t)LEADERLESS_SILENCE * node->options.election_timeout_ms;
     return node_leader(node) == 0 && node->own_membership.led_ms != 0 &&
            node->now_ms >= node->own_membership.led_ms + silence_ms;
 }
 
-/* Who leads needs no disk for heartbeats and reads; its vote for another does. Where nobody is elected without that, there
- * would be no leader until the disk is well. */
+/* A leader needs no disk for heartbeats and reads, but does need one to vote for a successor. If none can be elected
+ * without that vote, stepping down would leave no leader until the disk recovers. */
 static bool disk_forbids_leading(const struct node *node) {
     return node->disk_watch->stalled && !(node_is_leader(node) && leader_shutdown_is_needed(node));
 }
@@ -522,7 +525,7 @@ bool node_withdraw(struct node *node, uint64_t ticket) {
     return true;
 }
 
-/* What is queued here is refused at once (it entered no log); what is under way gets a short time to end. */
+/* Queued commands have entered no log, and are rejected at once. Those in progress get a short time to complete. */
 void node_shut_down(struct node *node) {
     if (node->shutting_down) {
         return;
@@ -553,6 +556,6 @@ bool node_may_end(const struct node *node) {
     if (forwards_has_clients(node->forwards) || raft_commit_index(node->core) < node->served.index) {
         return false;
     }
-    /* The next leader tells what became of them. */
+    /* The next leader's log decides the outcomes of the appended commands. */
     return node->proposals->appended.head == NULL && leader_shutdown_is_free(node);
 }
