@@ -50,8 +50,8 @@ export function summarize({ id, value, size }) {
     if (!value) return [makeTag(bytes(size))];
     if (isBinary(value)) return [makeTag("binary"), ` ${toHex(toBytes(value).subarray(0, 16))}${size > 16 ? " …" : ""}`];
     // Quotes set a string apart from the JSON value with the same text.
-    const looksLikeJson = !value.isJson && !value.bytes && isJson(value.text);
-    if (looksLikeJson) return [reveal(JSON.stringify(value.text)).slice(0, summaryLength)];
+    const resemblesJson = !value.isJson && !value.bytes && isJson(value.text);
+    if (resemblesJson) return [reveal(JSON.stringify(value.text)).slice(0, summaryLength)];
     return [value.text === "" ? makeTag("empty") : (value.isJson ? readable : reveal)(value.text).slice(0, summaryLength)];
 }
 

@@ -277,7 +277,7 @@ void gateway_query(struct gateway_call *call, struct api_read read) {
     }
 }
 
-static void on_read(void *context, const struct node_query_answer *response) {
+static void on_read(void *context, const struct node_query_response *response) {
     struct gateway_call *call = context;
     const bool needs_login = call->method->route.role != TOKENS_NO_ROLE && !call->method->route.allows_limited;
     struct problem denial;
@@ -297,7 +297,7 @@ void gateway_read(struct gateway_call *call, struct api_read read, void (*on_rea
     gateway_query(call, read);
 }
 
-static void on_wait_ended(void *context, const struct node_query_answer *response) {
+static void on_wait_ended(void *context, const struct node_query_response *response) {
     struct gateway_call *call = context;
     (void)response;
     if (call->method->needs == GATEWAY_NEEDS_USERS && may_have_users(call->api, call->method)) {

@@ -201,7 +201,7 @@ static const struct gateway_error *find_change_error(const struct gateway_call *
 }
 
 /* The change is committed, whether or not this node has caught up with it. */
-static void on_change_visible(void *context, const struct node_query_answer *result) {
+static void on_change_visible(void *context, const struct node_query_response *result) {
     (void)result;
     respond_members(context);
 }

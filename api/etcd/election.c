@@ -103,7 +103,7 @@ static void propose_cleanup(struct api *api, const struct etcd_caller *caller, s
     (void)api_propose(&submission, write, &(struct problem){0});
 }
 
-static void on_key_looked_up(void *context, const struct message_outcome *outcome, size_t count) {
+static void on_key_fetched(void *context, const struct message_outcome *outcome, size_t count) {
     struct json_writer writer = {0};
     (void)count;
     if (outcome->problem.code == PROBLEM_NONE && !outcome->omitted &&
@@ -120,7 +120,7 @@ static void withdraw_candidate(const struct gateway_candidate *candidate) {
     struct json_writer writer = {0};
     etcd_candidate_write_lookup(candidate->key, &writer);
     propose_cleanup(candidate->call->api, candidate->put_revision != 0 ? &as_node : &client, api_take_body(&writer),
-                    on_key_looked_up);
+                    on_key_fetched);
 }
 
 /* -- Candidates -- */

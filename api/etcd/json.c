@@ -41,7 +41,7 @@ static void respond_message(struct gateway_call *call, const struct etcd_message
 }
 
 static void respond_result(struct gateway_call *call, struct json_span result) {
-    if (!answer_has_room(call->request, result.size)) {
+    if (!answer_reserve_space(call->request, result.size)) {
         call->transport->fail(call, &gateway_response_dropped);
         return;
     }

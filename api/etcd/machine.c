@@ -47,7 +47,7 @@ static void respond_result(struct gateway_call *call, struct json_span result) {
     }
 }
 
-static void on_query_done(void *context, const struct node_query_answer *response) {
+static void on_query_done(void *context, const struct node_query_response *response) {
     if (response->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(context, &response->problem);
     } else {

@@ -123,7 +123,7 @@ static void read_users(struct gateway_call *call, node_query_done done) {
     gateway_query(call, (struct api_read){.adopts = true, .metrics = SUBMISSION_UNCOUNTED, .done = done});
 }
 
-static void on_users_read(void *context, const struct node_query_answer *response) {
+static void on_users_read(void *context, const struct node_query_response *response) {
     struct gateway_call *call = context;
     struct password_job *job = call->state;
     job->is_confirmed = response->problem.code == PROBLEM_NONE;
@@ -160,7 +160,7 @@ static void fail_unconfirmed(struct gateway_call *call) {
             .name = problem_name(PROBLEM_UNAUTHORIZED)});
 }
 
-static void on_users_read_again(void *call, const struct node_query_answer *response) {
+static void on_users_read_again(void *call, const struct node_query_response *response) {
     if (response->problem.code != PROBLEM_NONE) {
         fail_unconfirmed(call);
     } else {

@@ -463,7 +463,7 @@ void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *ac
         create_connection(grpc, accepted->descriptor, grpc->api->listeners[accepted->listener].kind, secured);
     struct connections *connections = http_connections(grpc->api->http);
     if (capacity_exceeds_total(connections)) {
-        connections_make_room(connections, accepted->descriptor);
+        connections_evict_excess(connections, accepted->descriptor);
     }
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = connection};
     if (epoll_ctl(grpc->events, EPOLL_CTL_ADD, accepted->descriptor, &event) != 0) {

@@ -209,7 +209,7 @@ static void begin_non_grpc(struct grpc_stream *stream, const struct grpc_method 
     }
 }
 
-static void on_users_current(void *context, const struct node_query_answer *response) {
+static void on_users_current(void *context, const struct node_query_response *response) {
     struct grpc_stream *stream = context;
     struct problem problem;
     stream->access_ticket = 0;

@@ -219,7 +219,7 @@ static struct MHD_Response *respond_cached(struct request *request, const struct
     if (!route->changing && route->class != ROUTE_CLASS_PEER) {
         return replace_response(request, answer, fields);
     }
-    struct response_cache *cache = &request->connection->kept_answer;
+    struct response_cache *cache = &request->connection->cached_response;
     struct MHD_Response *response = response_cache_reuse(cache, fields, answer->body, answer->size);
     if (response == NULL) {
         response = replace_response(request, answer, fields);
@@ -249,7 +249,7 @@ static bool is_to_peer(const struct request *request) {
     return request->route != NULL && request->route->role == TOKENS_PEER;
 }
 
-bool answer_has_room(struct request *request, size_t size) {
+bool answer_reserve_space(struct request *request, size_t size) {
     bool grows = size > API_SMALL_RESPONSE && size > request->response_charge.bytes && !is_to_peer(request);
     if (grows && !charge_try(&request->response_charge, size)) {
         api_record_limit(request->api, LIMIT_RESPONSE_MEMORY);
@@ -274,8 +274,8 @@ void answer_count(const struct request *request, const struct answer *answer) {
 }
 
 void answer_send(struct request *request, const struct answer *answer) {
-    assert(request->stage != REQUEST_NONE && request->stage != REQUEST_ANSWERED);
-    if (answer->body != NULL && !is_changing(request) && !answer_has_room(request, answer->size)) {
+    assert(request->stage != REQUEST_NONE && request->stage != REQUEST_RESPONDED);
+    if (answer->body != NULL && !is_changing(request) && !answer_reserve_space(request, answer->size)) {
         free(answer->body);
         answer_reject(request, PROBLEM_OVERLOADED, "too many large responses are waiting to be read; try again soon");
         return;
@@ -294,7 +294,7 @@ void answer_send(struct request *request, const struct answer *answer) {
         library_write_past(request->connection, answer, &fields);
         return;
     }
-    request->stage = REQUEST_ANSWERED;
+    request->stage = REQUEST_RESPONDED;
     request->cancel = NULL;
     if (answer->source == NULL && request->connection->stream == NULL) { /* The response is complete. */
         request->revoke = NULL;
@@ -378,7 +378,7 @@ void answer_problem_at(struct request *request, const struct problem *problem, r
 
 void answer_refusal_body(struct request *request, struct message_outcome outcome, struct json_writer *writer) {
     outcome.problem = access_restate_problem(request->api->options.users, &request->who, &outcome.problem);
-    outcome.omitted |= !answer_has_room(request, outcome.result.size + API_LINE_BYTES);
+    outcome.omitted |= !answer_reserve_space(request, outcome.result.size + API_LINE_BYTES);
     json_write_object_begin(writer);
     write_problem(request, &outcome.problem, problem_status(outcome.problem.code), writer);
     message_refusal_write(&outcome, writer);

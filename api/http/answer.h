@@ -56,7 +56,7 @@ const char *answer_format_number(uint64_t number, char buffer[FIELD_NUMBER_SIZE]
 
 /* Reserves space for the response in the account. Returns false if there is none. answer_send then rejects a read with
  * 429; a caller that has changed the state must shorten its response. */
-bool answer_has_room(struct request *request, size_t size);
+bool answer_reserve_space(struct request *request, size_t size);
 
 /* Sends the response to a request, whether or not the request is waiting. */
 void answer_send(struct request *request, const struct answer *answer);

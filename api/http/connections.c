@@ -124,7 +124,7 @@ static bool is_served(const struct connection *connection) {
     const struct request *request = &connection->request;
     bool vain = request->stage == REQUEST_BODY && request->body.drop;
     /* It also excludes a client that needs no token, and is slow to send its body or to read the response. */
-    bool anonymous = (request->stage == REQUEST_BODY || request->stage == REQUEST_ANSWERED) &&
+    bool anonymous = (request->stage == REQUEST_BODY || request->stage == REQUEST_RESPONDED) &&
                      (request->refused || request->route == NULL || request->route->role == TOKENS_NO_ROLE);
     return connection->busy && request->stage != REQUEST_TARGET && !vain && !anonymous;
 }
@@ -251,7 +251,7 @@ static bool can_afford_waiting(const struct account *account) {
 }
 
 /* Closes one connection if there are too many. With `may_wait`, returns false instead if it is too early to choose. */
-static bool try_make_room(struct connections *connections, int descriptor, bool may_wait) {
+static bool try_to_evict(struct connections *connections, int descriptor, bool may_wait) {
     may_wait = may_wait && can_afford_waiting(&connections->api->account);
     size_t maximum = capacity_limit(connections);
     size_t open = capacity_used(connections);
@@ -283,14 +283,14 @@ static bool try_make_room(struct connections *connections, int descriptor, bool 
     return true;
 }
 
-void connections_make_room(struct connections *connections, int descriptor) {
-    connections->postponed += try_make_room(connections, descriptor, connections->postponed < POSTPONED_MAX) ? 0 : 1;
+void connections_evict_excess(struct connections *connections, int descriptor) {
+    connections->postponed += try_to_evict(connections, descriptor, connections->postponed < POSTPONED_MAX) ? 0 : 1;
 }
 
 void connections_evict_postponed(struct connections *connections) {
     /* Without descriptors, no connection arrives that would reach POSTPONED_MAX. */
     while (connections->postponed > 0 &&
-           try_make_room(connections, -1, capacity_used(connections) < connections->capacity.sockets)) {
+           try_to_evict(connections, -1, capacity_used(connections) < connections->capacity.sockets)) {
         connections->postponed--;
     }
 }
@@ -306,7 +306,7 @@ static struct connection *add_slot(struct connections *connections, int descript
     connections->slots[connection->slot] = connection;
     connections->open++;
     connections_set_deadline(connection, CONNECTIONS_HEAD_MS);
-    connections_make_room(connections, descriptor);
+    connections_evict_excess(connections, descriptor);
     connections_mark_quiet(connection);
     return connection;
 }
@@ -342,7 +342,7 @@ static bool is_reading(const void *context) {
     const struct connection *connection = context;
     struct tcp_info info;
     socklen_t size = sizeof info;
-    return connection->request.stage == REQUEST_ANSWERED &&
+    return connection->request.stage == REQUEST_RESPONDED &&
            getsockopt(connection->descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
            info.tcpi_last_data_sent < ACCOUNT_STALL_MS / 2;
 }
@@ -405,7 +405,7 @@ void connections_remove(struct connection *connection) {
     connections->peers -= connection->peer ? 1 : 0;
     end_draining(connection);
     connections->closing -= connection->closing ? 1 : 0;
-    response_cache_clear(&connection->kept_answer);
+    response_cache_clear(&connection->cached_response);
     if (connection->last_response != NULL) {
         MHD_destroy_response(connection->last_response);
     }
@@ -484,10 +484,10 @@ static enum limit name_deadline(const struct connection *connection) {
     if (connection->hung_up || connection->draining || connection->peer) {
         return LIMIT_NONE;
     }
-    return stage == REQUEST_TARGET     ? LIMIT_HEADER_TIME
-           : stage == REQUEST_BODY     ? LIMIT_BODY_TIME
-           : stage == REQUEST_ANSWERED ? LIMIT_READ_TIME
-                                       : LIMIT_NONE;
+    return stage == REQUEST_TARGET      ? LIMIT_HEADER_TIME
+           : stage == REQUEST_BODY      ? LIMIT_BODY_TIME
+           : stage == REQUEST_RESPONDED ? LIMIT_READ_TIME
+                                        : LIMIT_NONE;
 }
 
 static void end_time(struct connection *connection) {
@@ -535,17 +535,17 @@ static bool is_shaking_hands(const struct connection *connection) {
 
 void connections_end_stuck(struct connections *connections) {
     uint64_t now_ms = connections->api->now_ms;
-    if (now_ms < connections->next_look_ms) {
+    if (now_ms < connections->next_stuck_check_ms) {
         return;
     }
-    connections->next_look_ms = now_ms + SWEEP_MS;
+    connections->next_stuck_check_ms = now_ms + SWEEP_MS;
     connections->suspects = connections->answered = 0;
     for (size_t i = 0; i < connections->slot_count; i++) {
         struct connection *connection = connections->slots[i];
         if (connection == NULL || connection->transport != NULL) {
             continue;
         }
-        connections->answered += connection->request.stage == REQUEST_ANSWERED ? 1 : 0;
+        connections->answered += connection->request.stage == REQUEST_RESPONDED ? 1 : 0;
         connections->suspects += is_shaking_hands(connection) ? 1 : 0;
         if (connection->request.stage != REQUEST_BODY || !connection->request.head.chunked || connection->suspended) {
             continue;

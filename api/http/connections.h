@@ -86,7 +86,7 @@ struct connection {
     struct tls_handshake handshake;
     struct certificate_identity certified;
     ssize_t (*stream)(struct request *request, char *buffer, size_t capacity); /* NULL: the response is not a stream. */
-    struct response_cache kept_answer;
+    struct response_cache cached_response;
     struct MHD_Response *last_response; /* One reference is owned; NULL: none. Never sent again: see replace_response. */
     struct request request;
 };
@@ -127,9 +127,9 @@ struct connections {
     bool ending;                /* The server accepts no more requests, not even those that have arrived. */
     uint64_t next_sweep_ms;
     uint64_t next_allowance_ms;
-    uint64_t next_look_ms; /* The time of the next check for stuck connections. */
-    size_t suspects;       /* Connections that may have been stuck at the last check. */
-    size_t answered;       /* Responses that were being written at the last check, or have begun since. */
+    uint64_t next_stuck_check_ms; /* The time of the next check for stuck connections. */
+    size_t suspects;              /* Connections that may have been stuck at the last check. */
+    size_t answered;              /* Responses that were being written at the last check, or have begun since. */
     uint64_t next_ticket;
     unsigned vain; /* The number of consecutive runs of the library without a callback. */
 };
@@ -146,7 +146,7 @@ void connections_expect(struct connections *connections, int descriptor, enum li
 /* Frees capacity for a new connection, whose socket is `descriptor`. Beyond capacity_limit, closes the connection that has
  * been idle longest, or the one with the oldest request if far too many are busy. Never closes a peer's, or a stream. If
  * the idle one has an unread request or is in its TLS handshake, postpones the choice while memory allows. */
-void connections_make_room(struct connections *connections, int descriptor);
+void connections_evict_excess(struct connections *connections, int descriptor);
 /* Closes the connections whose eviction was postponed. Call it when the library has run. */
 void connections_evict_postponed(struct connections *connections);
 /* Adds a connection that was accepted. */
@@ -212,7 +212,7 @@ bool connections_has_writers(const struct connections *connections, uint64_t now
 /* Drops the creator's reference to `response`, unless the connection has taken it over. */
 static inline void connections_release_response(const struct connection *connection, struct MHD_Response *response) {
     if (response != connection->last_response) {
-        response_cache_release(&connection->kept_answer, response);
+        response_cache_release(&connection->cached_response, response);
     }
 }
 

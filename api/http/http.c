@@ -214,7 +214,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, con
         }
         return on_data(connection, data, size);
     case REQUEST_WAITING:
-    case REQUEST_ANSWERED:
+    case REQUEST_RESPONDED:
     case REQUEST_STREAMING:
         return on_poll(connection);
     case REQUEST_NONE:

@@ -171,7 +171,7 @@ struct user_request request_describe_user(struct request *request) {
                                  &request->who};
 }
 
-static void on_users_current(void *context, const struct node_query_answer *response) {
+static void on_users_current(void *context, const struct node_query_response *response) {
     struct request *request = context;
     const struct user_request user = request_describe_user(request);
     struct problem problem;
@@ -435,7 +435,7 @@ bool request_check_json_encoding(struct request *request) {
     return true;
 }
 
-static bool is_as_asked(const struct request *request, size_t *out_offset) {
+static bool check_unused_body(const struct request *request, size_t *out_offset) {
     const struct request_body *body = &request->body;
     struct json_span value;
     return request->route->body != ROUTE_UNUSED || body->size == 0 || json_scan(body->data, body->size, &value, out_offset);
@@ -468,7 +468,7 @@ void request_handle(struct request *request) {
         return;
     }
     size_t offset;
-    if (!is_as_asked(request, &offset)) {
+    if (!check_unused_body(request, &offset)) {
         answer_bad_json(request, request->body.data, request->body.size, offset);
         return;
     }
@@ -477,7 +477,7 @@ void request_handle(struct request *request) {
         return;
     }
     request_body_dispatch(request);
-    assert(request->stage == REQUEST_WAITING || request->stage == REQUEST_ANSWERED || request->stage == REQUEST_STREAMING);
+    assert(request->stage == REQUEST_WAITING || request->stage == REQUEST_RESPONDED || request->stage == REQUEST_STREAMING);
 }
 
 static void forget_body(struct request *request) {
@@ -577,7 +577,7 @@ void request_wait_due(struct request *request, void (*due)(struct request *reque
 }
 
 void request_stream(struct request *request, void (*undo)(struct request *request), void (*due)(struct request *request)) {
-    assert(request->stage == REQUEST_ANSWERED);
+    assert(request->stage == REQUEST_RESPONDED);
     request->stage = REQUEST_STREAMING;
     request->cancel = undo;
     request->due = due;

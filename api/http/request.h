@@ -29,7 +29,7 @@ enum request_stage {
     REQUEST_BODY,    /* The body is being received. */
     REQUEST_WORKING, /* The request is complete, and its handler is running. */
     REQUEST_WAITING, /* Suspended until a callback responds. */
-    REQUEST_ANSWERED,
+    REQUEST_RESPONDED,
     REQUEST_STREAMING /* The response is a stream without a fixed end. */
 };
 

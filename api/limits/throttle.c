@@ -15,7 +15,7 @@ static size_t share_of(const struct throttle *throttle, size_t size) {
 
 /* Returns true if the request can be admitted, once it is first in line. */
 static bool has_capacity(const struct throttle *throttle, const struct throttle_lane *lane, size_t size, bool complete) {
-    if (!node_has_room(throttle->node, size + size / 3)) { /* The command may hold the request in base64. */
+    if (!node_has_capacity(throttle->node, size + size / 3)) { /* The command may hold the request in base64. */
         return false;
     }
     /* A node that cannot serve the request has a better error for it, and sends the client elsewhere. */

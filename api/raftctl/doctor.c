@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* Each dead member delays the doctor's response by some seconds. */
-enum { ASK_MS = 10000, STATUS_MS = 1000 };
+enum { DOCTOR_MS = 10000, STATUS_MS = 1000 };
 
 static long parse_port(const char *url) {
     const char *port = url_split_string(url).port.data;
@@ -32,7 +32,7 @@ static bool is_port_mapped(const struct ctl *ctl, const char *url) {
 
 int doctor_run(struct ctl *ctl) {
     struct raftclient_request request = {
-        .size = sizeof request, .method = "GET", .path = "/v1/doctor", .attempt_ms = ASK_MS};
+        .size = sizeof request, .method = "GET", .path = "/v1/doctor", .attempt_ms = DOCTOR_MS};
     const char *url, *second;
     uint64_t id;
     bool healthy = false;

@@ -173,7 +173,7 @@ static void on_revoked(struct request *request, const struct problem *problem) {
 
 bool event_stream_reserve(struct event_stream *stream, size_t size) {
     struct request *request = stream->request;
-    if (answer_has_room(request, size)) {
+    if (answer_reserve_space(request, size)) {
         return true;
     }
     struct problem problem;

@@ -9,7 +9,7 @@
 
 static void respond_with_result(struct request *request, const struct message_outcome *applied) {
     struct message_outcome outcome = *applied;
-    if (!answer_has_room(request, outcome.result.size + API_LINE_BYTES)) {
+    if (!answer_reserve_space(request, outcome.result.size + API_LINE_BYTES)) {
         outcome.omitted = true;
         outcome.result = (struct json_span){0};
     }

@@ -168,13 +168,13 @@ static size_t size_of_results(const struct message_outcome *outcomes, size_t cou
     return size;
 }
 
-static void answer_lines(struct request *request, const struct batch *batch, const struct message_outcome *outcomes,
-                         size_t count) {
+static void respond_with_lines(struct request *request, const struct batch *batch, const struct message_outcome *outcomes,
+                               size_t count) {
     assert(count == batch->command_count);
     /* The outcomes are always reported. The results are omitted if they would take too much memory. */
     size_t size = size_of_lines(request, batch) + size_of_results(outcomes, count);
     charge_set(&request->body_charge, 0);
-    bool room = answer_has_room(request, size);
+    bool room = answer_reserve_space(request, size);
     struct json_writer writer = {0};
     json_writer_reserve(&writer, room ? size : size_of_lines(request, batch));
     raft_index highest = 0;
@@ -234,7 +234,7 @@ static void done(void *context, const struct message_outcome *outcomes, size_t c
         /* The request forbids forwarding, so the client must send the whole body to the leader. */
         redirect_or_problem(request, &outcomes[0].problem);
     } else {
-        answer_lines(request, batch, outcomes, count);
+        respond_with_lines(request, batch, outcomes, count);
     }
     batch_destroy(batch);
 }
@@ -318,9 +318,9 @@ static void audit_denial(const struct request *request, const struct batch *batc
     }
 }
 
-static void on_turn(void *context, const struct node_query_answer *response);
+static void on_turn(void *context, const struct node_query_response *response);
 
-static void on_node_idle(void *context, const struct node_query_answer *response) {
+static void on_node_idle(void *context, const struct node_query_response *response) {
     struct request *request = context;
     struct batch *batch = request->state;
     if (response->problem.code == PROBLEM_NONE) {
@@ -348,7 +348,7 @@ static bool submit_lines(struct request *request, struct batch *batch) {
     /* The response replaces the body, so the larger of the two counts. */
     size_t reserved = size_of_lines(request, batch);
     charge_set(&request->body_charge, batch->body->size > reserved ? batch->body->size - reserved : 0);
-    if (!answer_has_room(request, reserved)) {
+    if (!answer_reserve_space(request, reserved)) {
         answer_reject(request, PROBLEM_OVERLOADED, "too many large responses are waiting to be read; try again soon");
         return false;
     }
@@ -371,12 +371,12 @@ static bool submit_lines(struct request *request, struct batch *batch) {
         problem_set(&problem, PROBLEM_NOT_LEADER, false, "this node is not the leader");
         redirect_or_problem(request, &problem);
     } else {
-        answer_lines(request, batch, NULL, 0);
+        respond_with_lines(request, batch, NULL, 0);
     }
     return false;
 }
 
-static void on_turn(void *context, const struct node_query_answer *response) {
+static void on_turn(void *context, const struct node_query_response *response) {
     struct request *request = context;
     struct batch *batch = request->state;
     (void)response;

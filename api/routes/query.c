@@ -86,7 +86,7 @@ static const struct query_format result_format = {
 
 /* -- A single query -- */
 
-static void on_query_done(void *context, const struct node_query_answer *response) {
+static void on_query_done(void *context, const struct node_query_response *response) {
     struct request *request = context;
     if (response->problem.is_deliberate) {
         answer_refusal(request, &(struct message_outcome){.problem = response->problem, .result = response->result});
@@ -110,7 +110,7 @@ static void on_query_done(void *context, const struct node_query_answer *respons
     format->respond(request, &result);
 }
 
-static void on_node_idle(void *context, const struct node_query_answer *response) {
+static void on_node_idle(void *context, const struct node_query_response *response) {
     struct request *request = context;
     request->revoke = NULL;
     if (!node_is_busy(request->api->node)) { /* Also after a problem: the leader may still run the query. */

@@ -56,7 +56,7 @@ static void write_target(const struct target *target, struct json_writer *writer
     }
 }
 
-static void answer_redirect(struct request *request, raft_node_id leader, const char *member_url, const char *client_url) {
+static void send_redirect(struct request *request, raft_node_id leader, const char *member_url, const char *client_url) {
     char listed[MEMBERS_URL_SIZE];
     client_url = client_urls_choose(client_url, members_find(node_members(request->api->node), leader), listed);
     const char *url = request_member_url(request, member_url, client_url);
@@ -107,8 +107,8 @@ static void told(void *context) {
     } else {
         /* Uses the client URL that the leader has reported, now or earlier, or else its peer URL. The client finds out by
          * itself whether it can reach that. */
-        answer_redirect(request, leader->id, leader->url,
-                        client_urls_find(&request->api->client_urls, leader->id, leader->url, 0));
+        send_redirect(request, leader->id, leader->url,
+                      client_urls_find(&request->api->client_urls, leader->id, leader->url, 0));
     }
     finish(ask);
 }
@@ -138,7 +138,7 @@ void redirect_or_problem(struct request *request, const struct problem *problem)
     const char *client_url = brief.leader == brief.id ? api->options.client_url
                                                       : client_urls_find(&api->client_urls, brief.leader, url, api->now_ms);
     if (client_url != NULL) {
-        answer_redirect(request, brief.leader, url, client_url);
+        send_redirect(request, brief.leader, url, client_url);
     } else if (api->redirects == API_REDIRECTS_MAX) {
         api_record_limit(api, LIMIT_REDIRECTS);
         answer_problem(request, problem); /* 503: a leader that hangs shall not cost a descriptor for each client. */

@@ -57,7 +57,7 @@ void session_handle_close(struct request *request) {
     change(request, request->path_id);
 }
 
-static void was_read(void *context, const struct node_query_answer *answer) {
+static void was_read(void *context, const struct node_query_response *answer) {
     struct request *request = context;
     struct problem problem;
     if (!user_access_check_login(&request->who, &problem)) {

@@ -84,10 +84,10 @@ bool api_postpone_read(struct submission *submission, size_t bytes) {
     return submission->ticket != 0;
 }
 
-static void on_read(void *context, const struct node_query_answer *response) {
+static void on_read(void *context, const struct node_query_response *response) {
     struct submission *submission = context;
     struct http_metrics *metrics = &submission->api->http_metrics;
-    struct node_query_answer denial;
+    struct node_query_response denial;
     end_submission(submission);
     if (submission->has_keys && submission->principal->is_user && response->problem.code == PROBLEM_NONE) {
         denial = *response;
@@ -130,7 +130,7 @@ static void find_first_outcome(const struct node *node, const struct deferred *a
     }
 }
 
-static void on_table_current(void *context, const struct node_query_answer *response) {
+static void on_table_current(void *context, const struct node_query_response *response) {
     struct submission *submission = context;
     struct message_outcome outcome = {.problem = response->problem};
     if (response->problem.code == PROBLEM_NONE && user_access_check_login(submission->principal, &outcome.problem)) {
@@ -205,7 +205,7 @@ static void end_adoption(struct submission *submission, const struct problem *pr
     if (problem->code != PROBLEM_NONE && submission->count > 0) {
         submission->on_applied(submission->context, &(struct message_outcome){.problem = *problem}, 1);
     } else if (problem->code != PROBLEM_NONE) {
-        submission->on_read(submission->context, &(struct node_query_answer){.problem = *problem});
+        submission->on_read(submission->context, &(struct node_query_response){.problem = *problem});
     } else if (submission->count > 0) {
         start_write(submission, &deferred->write);
     } else {
@@ -229,7 +229,7 @@ static void propose_adoption(struct submission *submission, const char *cluster_
     buffer_release(body);
 }
 
-static void on_caught_up(void *context, const struct node_query_answer *response) {
+static void on_caught_up(void *context, const struct node_query_response *response) {
     struct submission *submission = context;
     struct node_brief brief;
     node_brief(submission->api->node, &brief);
@@ -355,7 +355,7 @@ static bool reject_write(struct submission *submission, struct api_write *write,
 }
 
 /* Proposes a command that has arrived during a long call of the state machine. */
-static void on_node_idle(void *context, const struct node_query_answer *response) {
+static void on_node_idle(void *context, const struct node_query_response *response) {
     struct submission *submission = context;
     struct deferred *deferred = submission->deferred;
     struct message_outcome outcome = {.problem = response->problem};

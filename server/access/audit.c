@@ -34,7 +34,7 @@ struct audit {
     uint64_t second; /* The second for which `refusals` counts rejections. */
     uint32_t refusals;
     uint64_t left_out; /* Omitted rejections that have not been reported yet. */
-    uint64_t failures_told;
+    uint64_t failures_reported;
     struct log_repeats losses;
     struct json_writer chunk; /* Lines of audit_write that wait for audit_flush. */
 };
@@ -89,7 +89,7 @@ static bool write_line(void *context, const char *line, size_t size) {
     return true; /* Lost lines are counted here, and audit_refresh logs them. */
 }
 
-static bool tell_nobody(void *context, uint64_t count) {
+static bool ignore_lost_lines(void *context, uint64_t count) {
     (void)context;
     (void)count;
     return true;
@@ -120,7 +120,7 @@ struct audit *audit_open(const char *path, uint64_t node_id, struct audit_messag
     file->path = standard ? NULL : memory_text(path, strlen(path));
     file->descriptor = descriptor;
     const struct line_writer_sink sink = {
-        .context = file, .write = write_line, .report_lost = tell_nobody, .release = close_file};
+        .context = file, .write = write_line, .report_lost = ignore_lost_lines, .release = close_file};
     struct line_writer *writer = line_writer_open(&sink);
     if (writer == NULL) {
         fail(out_message, "cannot start a thread for %.300s", path);
@@ -298,9 +298,9 @@ void audit_refresh(struct audit *audit, uint64_t now_ms, const struct diagnostic
         end(audit, &line);
     }
     uint64_t failures = audit_failures(audit);
-    if (failures > audit->failures_told) {
+    if (failures > audit->failures_reported) {
         int failure = atomic_load(&audit->file->failure);
-        audit->failures_told = failures;
+        audit->failures_reported = failures;
         const char *why = failure != 0 ? strerror(failure) : "they are not read fast enough";
         const enum diagnostics_level level =
             log_repeats_choose_level(&audit->losses, DIAGNOSTICS_ERROR, "audit", why, now_ms);

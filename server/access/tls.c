@@ -51,9 +51,9 @@ struct tls {
     struct tls_policy *policy; /* Borrowed; may be NULL. */
     int64_t warned_s;          /* Time of the last warning that the certificate expires. */
     bool optional;
-    uint64_t plain;      /* The number of connections without TLS. */
-    uint64_t told_plain; /* The value of `plain` at the last report. */
-    uint64_t told_ms;    /* Time of the last report. */
+    uint64_t plain;          /* The number of connections without TLS. */
+    uint64_t reported_plain; /* The value of `plain` at the last report. */
+    uint64_t told_ms;        /* Time of the last report. */
     char last_plain[NI_MAXHOST];
 };
 
@@ -458,7 +458,7 @@ void tls_remind(struct tls *tls, uint64_t now_ms, const struct diagnostics *diag
     if (!tls->optional || (tls->told_ms != 0 && now_ms < tls->told_ms + TLS_REMIND_MS)) {
         return;
     }
-    uint64_t count = tls->plain - tls->told_plain;
+    uint64_t count = tls->plain - tls->reported_plain;
     if (tls->told_ms == 0) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "tls",
                           "--tls-optional: this node also serves clients and nodes that do not use TLS");
@@ -471,7 +471,7 @@ void tls_remind(struct tls *tls, uint64_t now_ms, const struct diagnostics *diag
                           "from %s",
                           count, tls->last_plain);
     }
-    tls->told_plain = tls->plain;
+    tls->reported_plain = tls->plain;
     tls->told_ms = now_ms;
 }
 

@@ -147,7 +147,7 @@ static bool resembles_operations(struct json_span word) {
 
 /* Returns true if a valid list seems to use patterns, quotes, variables or another separator than the comma, all of which
  * are taken literally. Percent-encoded bytes do not count. */
-static bool looks_mistyped(const char *text, size_t size) {
+static bool seems_mistyped(const char *text, size_t size) {
     for (size_t i = 0; i < size; i++) {
         struct json_span rest = {text + i + 1, size - i - 1};
         bool precedes_item = begins_with_prefix(rest);
@@ -402,7 +402,7 @@ static bool read_prefixes(struct token *token, struct json_span role, const stru
     if (token->prefixes == NULL) {
         return reject(place, "%s", why);
     }
-    token->has_doubtful_prefix = looks_mistyped(role.data, role.size);
+    token->has_doubtful_prefix = seems_mistyped(role.data, role.size);
     token->role = prefixes_allow_writes(token->prefixes) ? TOKENS_WRITE : TOKENS_READ;
     return true;
 }
@@ -663,7 +663,7 @@ const char *token_warning_remedy(enum token_warning_kind kind) {
 }
 
 /* Returns true for an option (prefix=x/, --prefix, read:x), a path (/x, x/) or a pattern (x*). */
-static bool looks_like_key_range(const char *word, size_t size) {
+static bool resembles_key_range(const char *word, size_t size) {
     static const char *const labels[] = {"read:", "write:", "prefix:", "key:", "keys:", "path:", "scope:", "--"};
     for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
         if (strncasecmp(word, labels[i], strlen(labels[i])) == 0) {
@@ -673,17 +673,17 @@ static bool looks_like_key_range(const char *word, size_t size) {
     return memchr(word, '=', size) != NULL || memchr(word, '*', size) != NULL || word[0] == '/' || word[size - 1] == '/';
 }
 
-static bool looks_read_only(struct json_span word) {
+static bool means_read_only(struct json_span word) {
     return equals_ignoring_case(word, "readonly") || equals_ignoring_case(word, "read-only") ||
            equals_ignoring_case(word, "read_only") || equals_ignoring_case(word, "ro") ||
            equals_ignoring_case(word, "read");
 }
 
-static bool looks_like_restriction(const char *name, enum tokens_role role) {
+static bool resembles_restriction(const char *name, enum tokens_role role) {
     static const char blanks[] = " \t";
     for (name += strspn(name, blanks); *name != '\0'; name += strspn(name, blanks)) {
         size_t size = strcspn(name, blanks);
-        if (looks_like_key_range(name, size) || (role != TOKENS_READ && looks_read_only((struct json_span){name, size}))) {
+        if (resembles_key_range(name, size) || (role != TOKENS_READ && means_read_only((struct json_span){name, size}))) {
             return true;
         }
         name += size;
@@ -714,7 +714,7 @@ static bool is_doubtful(const struct token *token, bool is_certificate, enum tok
         return mentions_operations(json_span_of(token->text)) || mentions_operations(json_span_of(token->name));
     }
     /* A certificate's name may begin with a URI or a wildcard, which resembles a key range. */
-    return looks_like_restriction(is_certificate ? token->text + strcspn(token->text, " \t") : token->name, token->role);
+    return resembles_restriction(is_certificate ? token->text + strcspn(token->text, " \t") : token->name, token->role);
 }
 
 struct token_warning token_warning_find(const struct token_lines *lines, enum token_warning_kind kind) {

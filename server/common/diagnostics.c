@@ -147,7 +147,7 @@ static bool write_line(void *context, const char *line, size_t size) {
     return line_writer_write_blocking(own->descriptor, line, size);
 }
 
-static bool tell_lost(void *context, uint64_t count) {
+static bool report_lost_lines(void *context, uint64_t count) {
     const struct diagnostics *own = context;
     char message[128];
     snprintf(message, sizeof message, "%" PRIu64 " lines are missing here: the output was not read in time", count);
@@ -160,7 +160,8 @@ static bool tell_lost(void *context, uint64_t count) {
 
 void diagnostics_open(struct diagnostics *diagnostics) {
     struct diagnostics *own = memory_copy(diagnostics, sizeof *diagnostics);
-    const struct line_writer_sink sink = {.context = own, .write = write_line, .report_lost = tell_lost, .release = free};
+    const struct line_writer_sink sink = {
+        .context = own, .write = write_line, .report_lost = report_lost_lines, .release = free};
     diagnostics->writer = line_writer_open(&sink);
 }
 

@@ -23,7 +23,7 @@ static const uint8_t valid_rows_by_low[16] = {
 
 /* Returns 0xff for each byte that is no letter of the alphabet. */
 VECTOR_INLINE bytes_t mark_invalid(bytes_t letters) {
-    return (bytes_t)((bytes_look_up(row_by_high, letters >> 4) & bytes_look_up(valid_rows_by_low, letters & 15)) == 0);
+    return (bytes_t)((bytes_lookup(row_by_high, letters >> 4) & bytes_lookup(valid_rows_by_low, letters & 15)) == 0);
 }
 
 /* Returns the six bits that each letter stands for. */
@@ -31,7 +31,7 @@ VECTOR_INLINE bytes_t decode_letters(bytes_t letters) {
     /* By the high nibble. '/' shares that with '+', so it moves to index 1. */
     static const uint8_t offsets[16] = {
         0, 63 - '/', 62 - '+', 52 - '0', (uint8_t)(0 - 'A'), (uint8_t)(0 - 'A'), (uint8_t)(26 - 'a'), (uint8_t)(26 - 'a')};
-    return letters + bytes_look_up(offsets, (letters >> 4) + (bytes_t)(letters == '/'));
+    return letters + bytes_lookup(offsets, (letters >> 4) + (bytes_t)(letters == '/'));
 }
 
 /* Returns the letter for each value below 64. */
@@ -41,7 +41,7 @@ VECTOR_INLINE bytes_t encode_letters(bytes_t values) {
     static const uint8_t offsets[16] = {'A',   'a' - 26, DIGIT, DIGIT, DIGIT, DIGIT, DIGIT,
                                         DIGIT, DIGIT,    DIGIT, DIGIT, DIGIT, PLUS,  SLASH};
     typedef int8_t signed_t __attribute__((vector_size(sizeof(bytes_t)))); /* AVX2 compares only signed bytes. */
-    return values + bytes_look_up(offsets, bytes_subtract(values, 51) - (bytes_t)((signed_t)values > 25));
+    return values + bytes_lookup(offsets, bytes_subtract(values, 51) - (bytes_t)((signed_t)values > 25));
 }
 
 #endif

@@ -47,7 +47,7 @@ VECTOR_INLINE void bytes_store(char *at, bytes_t bytes) {
 }
 
 /* Returns table[index] for each index, which must be below 16. */
-VECTOR_INLINE bytes_t bytes_look_up(const uint8_t table[16], bytes_t indexes) {
+VECTOR_INLINE bytes_t bytes_lookup(const uint8_t table[16], bytes_t indexes) {
     return (bytes_t)_mm256_shuffle_epi8(_mm256_broadcastsi128_si256(_mm_loadu_si128((const void *)table)),
                                         (__m256i)indexes);
 }
@@ -78,7 +78,7 @@ VECTOR_INLINE void bytes_store(char *at, bytes_t bytes) {
     vst1q_u8((uint8_t *)at, bytes);
 }
 
-VECTOR_INLINE bytes_t bytes_look_up(const uint8_t table[16], bytes_t indexes) {
+VECTOR_INLINE bytes_t bytes_lookup(const uint8_t table[16], bytes_t indexes) {
     return vqtbl1q_u8(vld1q_u8(table), indexes);
 }
 

@@ -51,8 +51,8 @@ VECTOR_INLINE uint64_t find_utf8_errors(bytes_t previous, struct block block) {
     FOR_EACH_PART(i) {
         bytes_t second = block.parts[i];
         bytes_t first = BYTES_BEFORE(previous, second, 1);
-        bytes_t errors = bytes_look_up(errors_by_first_high, first >> 4) & bytes_look_up(errors_by_first_low, first & 15) &
-                         bytes_look_up(errors_by_second_high, second >> 4);
+        bytes_t errors = bytes_lookup(errors_by_first_high, first >> 4) & bytes_lookup(errors_by_first_low, first & 15) &
+                         bytes_lookup(errors_by_second_high, second >> 4);
         bytes_t is_third = bytes_subtract(BYTES_BEFORE(previous, second, 2), 0xe0 - CONTINUED);
         bytes_t is_fourth = bytes_subtract(BYTES_BEFORE(previous, second, 3), 0xf0 - CONTINUED);
         block.parts[i] = errors ^ ((is_third | is_fourth) & (uint8_t)CONTINUED);
@@ -133,7 +133,7 @@ VECTOR_INLINE uint64_t find_escape_errors(struct block block, struct escapes *es
     struct block classes;
     FOR_EACH_PART(i) {
         bytes_t bytes = block.parts[i];
-        classes.parts[i] = bytes_look_up(classes_by_high, bytes >> 4) & bytes_look_up(classes_by_low, bytes & 15);
+        classes.parts[i] = bytes_lookup(classes_by_high, bytes >> 4) & bytes_lookup(classes_by_low, bytes & 15);
     }
     uint64_t letters = find_escaped(block_find(block, '\\'), &escapes->letter_carry);
     uint64_t errors = letters & ~block_find_bits(classes, ESCAPE_LETTER);

@@ -323,7 +323,7 @@ static void apply_session(struct sessions *sessions, const struct raft_entry *en
 
 /* Passes the cluster time to the state machine. Older levels had no time, and it must not begin earlier on some nodes than
  * on others. */
-static void tell_time(const struct applier *applier, const struct machine *machine) {
+static void advance_time(const struct applier *applier, const struct machine *machine) {
     if (machine->advance != NULL && applier->level >= CLUSTER_LEVEL_TIME) {
         machine->advance(applier->state, sessions_time_ms(applier->sessions));
     }
@@ -356,7 +356,7 @@ static void apply_cluster_entry(struct node *node, struct applier *applier, cons
             if (machine->raise != NULL) {
                 machine->raise(applier->state, known.level, entry->id.index);
             }
-            tell_time(applier, machine); /* A node that starts from a snapshot of this index does the same. */
+            advance_time(applier, machine); /* A node that starts from a snapshot of this index does the same. */
         }
         json_write_bytes(&applier->result, entry->data, entry->size);
     } else if (known.kind == CLUSTER_ENTRY_BUDGET) {
@@ -399,7 +399,7 @@ void applier_replace(struct applier *applier, const struct machine *machine, voi
     (void)applier_check(applier);
     begin_budget(applier);
     applier->replaced++;
-    tell_time(applier, machine); /* Queries may need the time before the next entry is applied. */
+    advance_time(applier, machine); /* Queries may need the time before the next entry is applied. */
     if (applier->key_observer != NULL) {
         applier->key_source->observe(state, applier->key_observer);
         applier->key_observer->invalidated(applier->key_observer->context, head->id.index);
@@ -413,7 +413,7 @@ static bool apply(struct node *node, struct applier *applier, const struct raft_
     assert(node->core == NULL || raft_term_at(node->core, entry->id.index) == entry->id.term);
     struct message_outcome outcome = {.id = entry->id};
     sessions_advance(applier->sessions, entry->time_ms);
-    tell_time(applier, node->options.machine);
+    advance_time(applier, node->options.machine);
     if (entry->type == RAFT_COMMAND && node->is_service) {
         apply_effects(applier, entry, &outcome);
     } else if (entry->type == RAFT_COMMAND) {

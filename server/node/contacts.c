@@ -28,11 +28,11 @@ static void say(const struct node *node, enum diagnostics_level level, raft_node
                       url == NULL ? "" : url, what, why);
 }
 
-void contacts_asked(struct node *node, raft_node_id id) {
+void contacts_record_request(struct node *node, raft_node_id id) {
     struct contacts *contacts = node->contacts;
     if (contacts_find(contacts, id) == NULL) {
         contacts->list = memory_grow(contacts->list, &contacts->capacity, contacts->count + 1, sizeof *contacts->list);
-        contacts->list[contacts->count++] = (struct contact){.id = id, .answered_ms = node->now_ms};
+        contacts->list[contacts->count++] = (struct contact){.id = id, .responded_ms = node->now_ms};
     }
 }
 
@@ -42,7 +42,7 @@ static struct contact *record_url(struct node *node, const struct members_member
         strcmp(known->incarnation, member->incarnation) != 0) {
         return NULL;
     }
-    contacts_asked(node, member->id);
+    contacts_record_request(node, member->id);
     struct contact *contact = contacts_find(node->contacts, member->id);
     contact->announced_ms = 0;
     contact->plain_term = strcmp(contact->told, member->url) == 0 ? contact->plain_term : 0;
@@ -66,7 +66,7 @@ void contacts_note_url(struct node *node, const struct members_member *member) {
 }
 
 void contacts_keep_old_url(struct node *node, const struct members_member *old, const char *new_url, raft_term term) {
-    contacts_asked(node, old->id);
+    contacts_record_request(node, old->id);
     struct contact *contact = contacts_find(node->contacts, old->id);
     const bool has_left = contact->missed || strcmp(contact->told, new_url) == 0;
     contacts_moved(node, old);
@@ -139,7 +139,8 @@ const char *contacts_elsewhere(const struct node *node, const struct members_mem
 }
 
 /* Returns true if the member has announced a URL with its current incarnation, and then sets whether that is `url`. */
-static bool has_said(const struct node *node, const struct members_member *member, const char *url, bool *out_there) {
+static bool has_announced_url(const struct node *node, const struct members_member *member, const char *url,
+                              bool *out_there) {
     const struct contact *contact = contacts_find(node->contacts, member->id);
     if (contact == NULL || contact->told[0] == '\0' || strcmp(contact->incarnation, member->incarnation) != 0) {
         return false;
@@ -149,17 +150,17 @@ static bool has_said(const struct node *node, const struct members_member *membe
 }
 
 /* Returns true if the member has recently responded at its URL in the configuration, or was never called. */
-static bool is_heard_at_home(const struct node *node, const struct members_member *member) {
+static bool responds_at_listed_url(const struct node *node, const struct members_member *member) {
     const struct contact *contact = contacts_find(node->contacts, member->id);
     return contact == NULL || (!contact->silent && !contact->elsewhere &&
-                               node->now_ms - contact->answered_ms < node->options.election_timeout_ms);
+                               node->now_ms - contact->responded_ms < node->options.election_timeout_ms);
 }
 
-static bool answers_there(const struct node *node, const struct members_member *mover) {
+static bool responds_at_new_url(const struct node *node, const struct members_member *mover) {
     const struct contact *contact = contacts_find(node->contacts, mover->id);
     bool there = false;
-    return has_said(node, mover, mover->url, &there) && there && contact->elsewhere && !contact->silent &&
-           node->now_ms - contact->answered_ms < node->options.election_timeout_ms;
+    return has_announced_url(node, mover, mover->url, &there) && there && contact->elsewhere && !contact->silent &&
+           node->now_ms - contact->responded_ms < node->options.election_timeout_ms;
 }
 
 raft_node_id contacts_gone(const struct node *node, const struct members *members, const struct members_member *mover) {
@@ -171,8 +172,9 @@ raft_node_id contacts_gone(const struct node *node, const struct members *member
         bool there = true;
         if (member->id == node->options.id) {
             there = strcmp(node->options.url, mover->url) == 0;
-        } else if (!has_said(node, member, mover->url, &there)) {
-            there = mover->id == node->options.id ? is_heard_at_home(node, member) : !answers_there(node, mover);
+        } else if (!has_announced_url(node, member, mover->url, &there)) {
+            there =
+                mover->id == node->options.id ? responds_at_listed_url(node, member) : !responds_at_new_url(node, mover);
         }
         return there ? 0 : member->id;
     }
@@ -216,11 +218,11 @@ void contacts_answered(struct node *node, raft_node_id id) {
     contact->silent = false;
     contact->missed = false;
     contact->absent_number = 0;
-    contact->answered_ms = node->now_ms;
+    contact->responded_ms = node->now_ms;
 }
 
 static bool is_long_silent(const struct node *node, const struct contact *contact) {
-    return node->now_ms - contact->answered_ms >= node->options.election_timeout_ms;
+    return node->now_ms - contact->responded_ms >= node->options.election_timeout_ms;
 }
 
 /* Returns true if this failure is to be logged, and was not logged yet. */
@@ -228,8 +230,8 @@ static bool is_news(const struct node *node, const struct contact *contact, cons
     if (!contact->silent) {
         return is_long_silent(node, contact);
     }
-    uint64_t told_after_ms = contact->told_ms - contact->answered_ms;
-    return node->now_ms - contact->told_ms >= told_after_ms && strncmp(contact->why, why, sizeof contact->why - 1) != 0;
+    uint64_t logged_after_ms = contact->told_ms - contact->responded_ms;
+    return node->now_ms - contact->told_ms >= logged_after_ms && strncmp(contact->why, why, sizeof contact->why - 1) != 0;
 }
 
 /* A single failure is not logged: it may be a slow disk, or a short restart. Until the cluster is formed, formation.c

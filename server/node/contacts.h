@@ -34,7 +34,7 @@ struct contact {
     bool silent;                 /* The member does not respond, and that was logged. */
     char why[CONTACTS_WHY_SIZE]; /* The reason in the last line that was logged. */
     uint64_t told_ms;            /* The time of that line. */
-    uint64_t answered_ms;        /* The time of its last response, or else of the first request. */
+    uint64_t responded_ms;       /* The time of its last response, or else of the first request. */
     uint64_t absent_number;      /* The node's number when a request last found it absent; 0 if it has responded since. */
     bool missed;                 /* A request of this node as the leader has failed while the member was silent. */
     bool noted;                  /* The value of `missed` that was last recorded as an event. */
@@ -60,7 +60,7 @@ void contacts_clear(struct contacts *contacts);
 struct contact *contacts_find(const struct contacts *contacts, raft_node_id id);
 
 /* Records that a request is sent to the node. */
-void contacts_asked(struct node *node, raft_node_id id);
+void contacts_record_request(struct node *node, raft_node_id id);
 /* Records the URL that a member has announced. Ignores it unless the configuration has that ID and incarnation. */
 void contacts_moved(struct node *node, const struct members_member *member);
 /* Like contacts_moved, but the URL is called only after the listed one has failed, and only while the member repeats it or

@@ -205,7 +205,7 @@ void disk_space_heard(struct node *node, raft_node_id id, const struct message_a
         peer = &space->peers[space->peer_count++];
         *peer = (struct disk_space_peer){.id = id};
     }
-    peer->said_ms = node->now_ms;
+    peer->reported_ms = node->now_ms;
     if (refused) {
         peer->refused = true;
         peer->term = raft_current_term(node->core);
@@ -217,7 +217,7 @@ void disk_space_heard(struct node *node, raft_node_id id, const struct message_a
 /* Returns true if the member has reported a full disk. A report expires after an election timeout. */
 static bool is_full(const struct node *node, raft_node_id id) {
     const struct disk_space_peer *peer = find(node->disk_space, id);
-    return peer != NULL && node->now_ms < peer->said_ms + node->options.election_timeout_ms;
+    return peer != NULL && node->now_ms < peer->reported_ms + node->options.election_timeout_ms;
 }
 
 bool disk_space_refuses(const struct node *node, raft_node_id id) {
@@ -294,11 +294,11 @@ static bool has_room(const struct node *node, const struct raft_status *status, 
 
 static bool has_majority(const struct node *node, const struct raft_status *status, const raft_node_id *voters,
                          size_t count) {
-    size_t with_room = 0;
+    size_t with_space = 0;
     for (size_t i = 0; i < count; i++) {
-        with_room += has_room(node, status, voters[i]) ? 1 : 0;
+        with_space += has_room(node, status, voters[i]) ? 1 : 0;
     }
-    return with_room > count / 2;
+    return with_space > count / 2;
 }
 
 static bool have_majority(const struct node *node, const struct raft_status *status) {
@@ -310,12 +310,12 @@ static bool have_majority(const struct node *node, const struct raft_status *sta
 
 /* Returns true unless full disks leave no majority. The voters are counted only if some disk is full: a majority that is
  * merely silent is a matter for the consensus module. */
-static bool majority_has_room(const struct node *node) {
-    bool somebody = disk_space_is_unwritable(node);
+static bool majority_has_space(const struct node *node) {
+    bool is_any_full = disk_space_is_unwritable(node);
     for (size_t i = 0; i < node->disk_space->peer_count; i++) {
-        somebody = somebody || is_full(node, node->disk_space->peers[i].id);
+        is_any_full = is_any_full || is_full(node, node->disk_space->peers[i].id);
     }
-    if (!somebody) {
+    if (!is_any_full) {
         return true;
     }
     struct raft_status status;
@@ -324,7 +324,7 @@ static bool majority_has_room(const struct node *node) {
 }
 
 /* Returns the voter with free space that has the longest log, or 0. */
-static raft_node_id furthest_with_room(const struct node *node, const struct raft_status *status) {
+static raft_node_id find_best_voter_with_space(const struct node *node, const struct raft_status *status) {
     const struct raft_configuration *configuration = raft_current_configuration(node->core, NULL);
     const struct raft_peer_status *best = NULL;
     for (size_t i = 0; i < status->peer_count; i++) {
@@ -338,13 +338,13 @@ static raft_node_id furthest_with_room(const struct node *node, const struct raf
 }
 
 bool disk_space_excludes(const struct node *node, raft_node_id id) {
-    return !disk_space_is_writable_at(node, id) && (disk_space_refuses(node, id) || majority_has_room(node));
+    return !disk_space_is_writable_at(node, id) && (disk_space_refuses(node, id) || majority_has_space(node));
 }
 
 raft_node_id disk_space_choose_successor(const struct node *node) {
     struct raft_status status;
     raft_status(node->core, &status);
-    return node->disk_space->peer_count > 0 ? furthest_with_room(node, &status) : 0;
+    return node->disk_space->peer_count > 0 ? find_best_voter_with_space(node, &status) : 0;
 }
 
 void disk_space_turn(struct node *node) {
@@ -356,7 +356,7 @@ void disk_space_turn(struct node *node) {
     }
     struct raft_status status;
     raft_status(node->core, &status);
-    raft_node_id to = have_majority(node, &status) ? furthest_with_room(node, &status) : 0;
+    raft_node_id to = have_majority(node, &status) ? find_best_voter_with_space(node, &status) : 0;
     if (to != 0 && handover_begin(node, to)) {
         space->handed_over_ms = node->now_ms;
     }
@@ -401,7 +401,7 @@ bool disk_space_admit(struct node *node, size_t count, uint64_t bytes, struct pr
                               "the disk of the leader, node %s, has no room for %" PRIu64 " more bytes",
                               node_label(node, node->options.id).text, bytes);
     }
-    if (!majority_has_room(node)) {
+    if (!majority_has_space(node)) {
         return disk_space_check_voters(node, out_problem) &&
                problem_reject(out_problem, PROBLEM_STORAGE_FULL, "no majority of the voters has disk space");
     }
@@ -411,11 +411,11 @@ bool disk_space_admit(struct node *node, size_t count, uint64_t bytes, struct pr
 
 bool disk_space_majority_is_full(const struct node *node) {
     raft_term told = node->disk_space->majority_full_term;
-    return node_is_leader(node) ? !majority_has_room(node) : told != 0 && told == raft_current_term(node->core);
+    return node_is_leader(node) ? !majority_has_space(node) : told != 0 && told == raft_current_term(node->core);
 }
 
 bool disk_space_bars_commands(const struct node *node) {
     uint64_t room = node->disk_space->room.for_commands;
     return disk_space_is_unwritable(node) || (room != UINT64_MAX && !fits(node, room, SMALL_COMMAND_BYTES)) ||
-           !majority_has_room(node);
+           !majority_has_space(node);
 }

@@ -17,8 +17,8 @@ struct disk_space_peer {
     raft_node_id id;
     bool refused; /* It has rejected entries in `term`. None are sent until it has space. */
     raft_term term;
-    uint64_t said_ms; /* The time at which it last reported a full disk. */
-    uint64_t error;   /* As in struct message_disk_error. */
+    uint64_t reported_ms; /* The time at which it last reported a full disk. */
+    uint64_t error;       /* As in struct message_disk_error. */
 };
 
 struct disk_space {

@@ -263,7 +263,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *proposal, s
                       node_propose_done done, void *context);
 
 /* Returns true if a large command should be proposed now: the queue has space for it, and is short or moves quickly. */
-bool node_has_room(const struct node *node, uint64_t bytes);
+bool node_has_capacity(const struct node *node, uint64_t bytes);
 /* Returns the limit of the queue, --max-queued-bytes. */
 uint64_t node_queued_bytes_max(const struct node *node);
 
@@ -343,13 +343,13 @@ bool node_knows_users(const struct node *node);
  * an anonymous one. The node that has admitted it may not know of Auth yet. */
 void node_set_anonymous(struct node *node, uint64_t ticket, bool is_anonymous);
 
-struct node_query_answer {
+struct node_query_response {
     struct problem problem; /* PROBLEM_NONE: done. */
     raft_index index;       /* The applied index when the query ran. */
     raft_term term;         /* The term of the entry at `index`. */
     struct json_span result;
 };
-typedef void (*node_query_done)(void *context, const struct node_query_answer *answer);
+typedef void (*node_query_done)(void *context, const struct node_query_response *answer);
 
 /* A query, and how recent the state must be for it. Borrowed for the call; one reference of the body is taken. */
 struct node_query {

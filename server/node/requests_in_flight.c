@@ -37,7 +37,7 @@ void requests_in_flight_send(struct node *node, const struct members_member *to,
     memcpy(call->incarnation, to->incarnation, sizeof call->incarnation);
     const char *elsewhere = NULL;
     if (to->id != 0) {
-        contacts_asked(node, to->id);
+        contacts_record_request(node, to->id);
         /* A node requests a change for itself at a URL that has just responded to a probe. */
         bool is_probed = request->kind == MESSAGE_CHANGE && request->change.forward;
         elsewhere = is_probed ? NULL : contacts_elsewhere(node, to);

@@ -27,8 +27,8 @@ struct peers {
     uint64_t token_number;            /* Incremented for each new token. */
     struct curl_slist *json_headers;  /* Owned. */
     struct curl_slist *bytes_headers; /* Owned. */
-    peers_answered answered;
-    void *answered_context;
+    peers_message_done answered;
+    void *done_context;
     struct peers_exchange *under_way; /* Owned, linked both ways. */
     struct peers_exchange *idle;      /* Owned, linked by `next`. */
     size_t idle_count;
@@ -190,10 +190,10 @@ void peers_destroy(struct peers *peers) {
 
 /* -- Requests -- */
 
-void peers_attach(struct peers *peers, peers_answered answered, void *context) {
+void peers_attach(struct peers *peers, peers_message_done answered, void *context) {
     assert(peers->answered == NULL && answered != NULL);
     peers->answered = answered;
-    peers->answered_context = context;
+    peers->done_context = context;
 }
 
 void peers_set_token(struct peers *peers, const char *token) {
@@ -501,18 +501,18 @@ static enum resolver_outcome classify_response(const struct message_answer *resp
 }
 
 /* Parses a response, and reports it to the callback. Takes ownership of `text`. */
-static void report_answer(struct peers *peers, struct destination to, enum message_kind kind, uint64_t token,
-                          unsigned status, char *text, size_t size) {
+static void report_response(struct peers *peers, struct destination to, enum message_kind kind, uint64_t token,
+                            unsigned status, char *text, size_t size) {
     struct json_span value;
     struct message_answer answer;
     if (json_scan_message(text, size, &value, NULL) && message_answer_read(kind, status, value, &answer)) {
         peer_traffic_add(&peers->traffic, answer.from, 0, size);
         record_outcome(peers, to, classify_response(&answer, to.id));
-        peers->answered(peers->answered_context, token, TRANSPORT_ANSWERED, &answer, "");
+        peers->answered(peers->done_context, token, TRANSPORT_ANSWERED, &answer, "");
         message_answer_clear(&answer);
     } else {
         record_outcome(peers, to, RESOLVER_ABSENT);
-        peers->answered(peers->answered_context, token, TRANSPORT_BROKEN, NULL, "answer not understood");
+        peers->answered(peers->done_context, token, TRANSPORT_BROKEN, NULL, "answer not understood");
     }
     free(text);
 }
@@ -522,9 +522,9 @@ static void report_failure(struct peers *peers, const struct peers_exchange *exc
     if (exchange->ticket != 0) {
         exchange->got(exchange->got_context, 0, "", 0, why);
     } else if (exchange->is_connecting) {
-        peers->answered(peers->answered_context, exchange->token, TRANSPORT_NOT_SENT, NULL, "");
+        peers->answered(peers->done_context, exchange->token, TRANSPORT_NOT_SENT, NULL, "");
     } else {
-        peers->answered(peers->answered_context, exchange->token, end, NULL, why.text);
+        peers->answered(peers->done_context, exchange->token, end, NULL, why.text);
     }
 }
 
@@ -556,23 +556,23 @@ static void report(struct peers *peers, struct peers_exchange *exchange, CURLcod
         size_t size = status != 0 ? exchange->answer_size : 0;
         exchange->got(exchange->got_context, status, size > 0 ? exchange->answer : "", size, why);
     } else if (exchange->is_connecting) {
-        peers->answered(peers->answered_context, exchange->token, TRANSPORT_CONNECTED, NULL, "");
+        peers->answered(peers->done_context, exchange->token, TRANSPORT_CONNECTED, NULL, "");
     } else {
         char *answer = exchange->answer;
         exchange->answer = NULL;
-        report_answer(peers, find_exchange_destination(peers, exchange), exchange->kind, exchange->token,
-                      peers_exchange_status(exchange), answer, exchange->answer_size);
+        report_response(peers, find_exchange_destination(peers, exchange), exchange->kind, exchange->token,
+                        peers_exchange_status(exchange), answer, exchange->answer_size);
     }
 }
 
-static void append_answered(void *context, const struct peers_post *post, unsigned status, char *answer, size_t size) {
-    report_answer(context, find_append_destination(context, post, 0), post->kind, post->token, status, answer, size);
+static void on_append_response(void *context, const struct peers_post *post, unsigned status, char *answer, size_t size) {
+    report_response(context, find_append_destination(context, post, 0), post->kind, post->token, status, answer, size);
 }
 
 static void append_timed_out(void *context, const struct peers_post *post) {
     struct peers *peers = context;
     record_outcome(peers, find_append_destination(peers, post, post->timeout_ms), RESOLVER_FAILED);
-    peers->answered(peers->answered_context, post->token, TRANSPORT_BROKEN, NULL, "timed out");
+    peers->answered(peers->done_context, post->token, TRANSPORT_BROKEN, NULL, "timed out");
 }
 
 static void append_broke(void *context, struct peers_post *post) {
@@ -711,7 +711,7 @@ void peers_run(struct peers *peers) {
     resolver_collect(&peers->resolver);
     run_unresolved(peers);
     const struct append_connections_callbacks ends = {
-        .context = peers, .on_response = append_answered, .on_timeout = append_timed_out, .on_broken = append_broke};
+        .context = peers, .on_response = on_append_response, .on_timeout = append_timed_out, .on_broken = append_broke};
     append_connections_run(&peers->appends, &ends);
     if (peers->due) {
         peers->due = false;

@@ -58,11 +58,11 @@ void peers_destroy(struct peers *peers);
 /* Reports the end of a message, exactly once for each send and only inside peers_run. `answer` is borrowed for the call,
  * and is NULL if there was no response. `why` is a few words ("connection refused"), empty after a response, and never
  * NULL. The callback may send, get and cancel, but not run or destroy. */
-typedef void (*peers_answered)(void *context, uint64_t token, enum transport_end end, const struct message_answer *answer,
-                               const char *why);
+typedef void (*peers_message_done)(void *context, uint64_t token, enum transport_end end,
+                                   const struct message_answer *answer, const char *why);
 
 /* Sets the callback for the ends of messages. Call it once, before the first send. */
-void peers_attach(struct peers *peers, peers_answered answered, void *context);
+void peers_attach(struct peers *peers, peers_message_done answered, void *context);
 /* Sets the token of all later requests (Authorization: Bearer); NULL for none. It is copied. */
 void peers_set_token(struct peers *peers, const char *token);
 struct transport peers_transport(struct peers *peers);

@@ -61,7 +61,7 @@ static bool lacks_memory(const struct peers_exchange *exchange, size_t given) {
     return length > LARGE_BYTES && heap_free_bytes() < (length < RESULT_BYTES ? length : RESULT_BYTES);
 }
 
-static size_t keep_answer(char *from, size_t size, size_t count, void *context) {
+static size_t buffer_response(char *from, size_t size, size_t count, void *context) {
     struct peers_exchange *exchange = context;
     size_t given = size * count;
     if (given > exchange->answer_max - exchange->answer_size || lacks_memory(exchange, given)) {
@@ -99,7 +99,7 @@ static void set_callbacks(struct peers_exchange *exchange) {
     check(curl_easy_setopt(handle, CURLOPT_READDATA, exchange));
     check(curl_easy_setopt(handle, CURLOPT_SEEKFUNCTION, refuse_to_rewind));
     check(curl_easy_setopt(handle, CURLOPT_SEEKDATA, exchange));
-    check(curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, keep_answer));
+    check(curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, buffer_response));
     check(curl_easy_setopt(handle, CURLOPT_WRITEDATA, exchange));
 }
 

@@ -11,7 +11,7 @@
 enum {
     AGE_SIZE = 2 * SESSIONS_NUMBER_SIZE, /* First use and index: the beginning of a pair's key. */
     AGE_KEY_SIZE_MAX = AGE_SIZE + SESSIONS_KEY_SIZE_MAX,
-    ANSWER_HEAD_SIZE = 3 * SESSIONS_NUMBER_SIZE /* Term and hash, before the result. */
+    OUTCOME_HEAD_SIZE = 3 * SESSIONS_NUMBER_SIZE /* Term and hash, before the result. */
 };
 
 /* A key of `ages`. */
@@ -39,7 +39,7 @@ void sessions_keys_clear(struct sessions_keys *keys) {
 
 struct sessions_key sessions_keys_read(const struct pair *pair) {
     struct json_span value = pair_value(pair);
-    assert(pair->key_size > AGE_SIZE && value.size >= ANSWER_HEAD_SIZE);
+    assert(pair->key_size > AGE_SIZE && value.size >= OUTCOME_HEAD_SIZE);
     return (struct sessions_key){
         .key = pair->bytes + AGE_SIZE,
         .key_size = pair->key_size - (size_t)AGE_SIZE,
@@ -48,7 +48,7 @@ struct sessions_key sessions_keys_read(const struct pair *pair) {
                .term = sessions_record_get_number(value.data)},
         .command = {.high = sessions_record_get_number(value.data + SESSIONS_NUMBER_SIZE),
                     .low = sessions_record_get_number(value.data + 2 * SESSIONS_NUMBER_SIZE)},
-        .result = {.data = value.data + ANSWER_HEAD_SIZE, .size = value.size - ANSWER_HEAD_SIZE},
+        .result = {.data = value.data + OUTCOME_HEAD_SIZE, .size = value.size - OUTCOME_HEAD_SIZE},
     };
 }
 
@@ -91,7 +91,7 @@ uint64_t sessions_keys_memory(const struct sessions_keys *keys, uint32_t level) 
 }
 
 /* Takes a pair of `ages` out; its place in the index is the caller's business. */
-static void remove_answer(struct sessions_keys *keys, const struct pair *pair) {
+static void remove_outcome(struct sessions_keys *keys, const struct pair *pair) {
     const struct sessions_key record = sessions_keys_read(pair);
     assert(keys->result_bytes >= record.result.size);
     keys->result_bytes -= record.result.size;
@@ -108,20 +108,20 @@ static void remove_oldest(struct sessions_keys *keys, const struct pair *oldest)
     struct sessions_key record = sessions_keys_read(oldest);
     keys->lost_index = MAX(keys->lost_index, record.id.index);
     pair_release(cow_tree_remove_suffix(&keys->index, AGE_SIZE, record.key, record.key_size));
-    remove_answer(keys, oldest);
+    remove_outcome(keys, oldest);
     assert(cow_tree_count(&keys->index) == cow_tree_count(&keys->ages));
 }
 
 void sessions_keys_put(struct sessions_keys *keys, const struct sessions_key *record) {
     const struct age_key age = age_key(record);
-    char head[ANSWER_HEAD_SIZE];
+    char head[OUTCOME_HEAD_SIZE];
     sessions_record_put_number(head, record->id.term);
     sessions_record_put_number(head + SESSIONS_NUMBER_SIZE, record->command.high);
     sessions_record_put_number(head + 2 * SESSIONS_NUMBER_SIZE, record->command.low);
     struct pair *pair = pair_create_joined(age.bytes, age.size, (struct json_span){head, sizeof head}, record->result);
     struct pair *old = cow_tree_put_suffix(&keys->index, AGE_SIZE, pair_retain(pair));
     if (old != NULL) {
-        remove_answer(keys, old);
+        remove_outcome(keys, old);
         pair_release(old);
     }
     pair_release(cow_tree_put(&keys->ages, pair));

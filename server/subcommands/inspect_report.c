@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static void note_mended(void *context, const char *line) {
+static void record_repair(void *context, const char *line) {
     struct inspect_report *report = context;
     if (report->mended_count < INSPECT_MENDED_MAX) {
         snprintf(report->mended[report->mended_count++], INSPECT_MENDED_SIZE, "%.*s", INSPECT_MENDED_SIZE - 1, line);
@@ -120,7 +120,7 @@ static bool check_checkpoint(struct storage *storage, const char *data_dir, stru
         if (verify_checkpoint_file(data_dir, &checkpoint.file, &cause)) {
             saved = checkpoint.file.id.index;
         } else {
-            note_mended(report, cause.text);
+            record_repair(report, cause.text);
         }
     }
     const bool is_alone = report->members.count == 1 && report->members.list[0].id == report->state.identity.node_id;
@@ -139,7 +139,7 @@ static bool read_store(const char *copy, const char *data_dir, struct inspect_re
     bool known = directory >= 0 && identity_read(directory, &identity, &report->why) == STORAGE_OK;
     file_close(directory);
     struct storage *storage;
-    if (!known || storage_open(copy, identity.node_id, note_mended, report, &storage, &report->why) != STORAGE_OK) {
+    if (!known || storage_open(copy, identity.node_id, record_repair, report, &storage, &report->why) != STORAGE_OK) {
         return false;
     }
     storage_state(storage, &report->state);
@@ -158,7 +158,7 @@ struct inspect_report *inspect_report_make(const char *data_dir) {
     struct inspect_copy copy = {.lock = -1};
     if (inspect_copy_make(data_dir, &copy, &report->why) == STORAGE_OK) {
         report->sound =
-            read_store(copy.scratch.path, data_dir, report) && marks_verify(data_dir, note_mended, report, &report->why);
+            read_store(copy.scratch.path, data_dir, report) && marks_verify(data_dir, record_repair, report, &report->why);
         scratch_name_original(&copy.scratch, data_dir, report->why.text, sizeof report->why.text);
         for (size_t i = 0; i < report->mended_count; i++) {
             scratch_name_original(&copy.scratch, data_dir, report->mended[i], sizeof report->mended[i]);

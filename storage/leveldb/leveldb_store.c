@@ -160,7 +160,7 @@ static enum storage_error leveldb_store_term_of(struct storage *storage, raft_in
     return visit_entries(self(storage), index, store_take_term, out_term, out_message);
 }
 
-static bool lacks_room(enum storage_error error, const struct storage_message *message) {
+static bool is_out_of_space(enum storage_error error, const struct storage_message *message) {
     return error == STORAGE_FAILED && failure_lacks_room(message);
 }
 
@@ -226,7 +226,7 @@ static void close_database(struct leveldb_store *store) {
     new_names_close(&store->names);
 }
 
-static void close_without_room(struct leveldb_store *store) {
+static void close_and_free_space(struct leveldb_store *store) {
     close_database(store);
     space_let_go(&store->space);
     inodes_release_all(store->directory->descriptor);
@@ -251,13 +251,14 @@ static enum storage_error reopen_with_reserve(struct leveldb_store *store, size_
     enum storage_error error;
     do {
         (*inout_tried)++;
-        close_without_room(store);
+        close_and_free_space(store);
         error = reopen_database(store, true, out_message);
-    } while (lacks_room(error, out_message) && *inout_tried < TRIES);
+    } while (is_out_of_space(error, out_message) && *inout_tried < TRIES);
     return error;
 }
 
-static enum storage_error open_anew(struct leveldb_store *store, size_t *inout_tried, struct storage_message *out_message) {
+static enum storage_error lock_and_reopen(struct leveldb_store *store, size_t *inout_tried,
+                                          struct storage_message *out_message) {
     pthread_rwlock_wrlock(&store->lock);
     enum storage_error error = reopen_with_reserve(store, inout_tried, out_message);
     pthread_rwlock_unlock(&store->lock);
@@ -296,7 +297,7 @@ static enum storage_error cycle_database(struct leveldb_store *store, bool drops
         error = reopen_database(store, false, out_message);
     }
     size_t tried = 0;
-    if (lacks_room(error, out_message)) {
+    if (is_out_of_space(error, out_message)) {
         error = reopen_with_reserve(store, &tried, out_message);
     }
     pthread_rwlock_unlock(&store->lock);
@@ -308,9 +309,9 @@ static enum storage_error cycle_database(struct leveldb_store *store, bool drops
 static enum storage_error put_with_reserve(struct leveldb_store *store, const struct floor *floor,
                                            struct storage_message *out_message) {
     enum storage_error error = put_on_disk(store, floor, out_message);
-    for (size_t tried = 1; lacks_room(error, out_message) && tried < TRIES;) {
+    for (size_t tried = 1; is_out_of_space(error, out_message) && tried < TRIES;) {
         log_line(store, "%s: the log is opened again, and the reserved space is freed", out_message->text);
-        error = open_anew(store, &tried, out_message);
+        error = lock_and_reopen(store, &tried, out_message);
         if (error == STORAGE_OK) {
             error = put_on_disk(store, floor, out_message);
         }
@@ -491,13 +492,14 @@ static struct storage_check leveldb_store_check(struct storage *storage, bool ma
 static void resume_compaction(struct leveldb_store *store) {
     struct storage_message message;
     size_t tried = 0;
-    if (!store->storage.failed && database_has_failed(store->database, &message) && lacks_room(STORAGE_FAILED, &message) &&
+    if (!store->storage.failed && database_has_failed(store->database, &message) &&
+        is_out_of_space(STORAGE_FAILED, &message) &&
         space_has_slack(store->directory->descriptor, space_measure_directory)) {
-        store->storage.failed = open_anew(store, &tried, &store->storage.failure) != STORAGE_OK;
+        store->storage.failed = lock_and_reopen(store, &tried, &store->storage.failure) != STORAGE_OK;
     }
 }
 
-static void leveldb_store_room(struct storage *storage, struct storage_room *out_room) {
+static void leveldb_store_measure_space(struct storage *storage, struct storage_room *out_room) {
     struct leveldb_store *store = self(storage);
     resume_compaction(store);
     space_look(&store->space, out_room);
@@ -537,7 +539,7 @@ static const struct store_operations operations = {.close = leveldb_store_close,
                                                    .visit = leveldb_store_visit,
                                                    .write = leveldb_store_write,
                                                    .read = leveldb_store_read,
-                                                   .room = leveldb_store_room,
+                                                   .room = leveldb_store_measure_space,
                                                    .term_of = leveldb_store_term_of,
                                                    .check = leveldb_store_check,
                                                    .compact = leveldb_store_compact,
@@ -637,8 +639,8 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
         space_open(&store->space, directory->descriptor, space_measure_directory);
         store->real_path = realpath(directory->database_path, NULL);
         error = open_parts(store, &identity, &repairs, out_message);
-        if (lacks_room(error, out_message)) { /* More was free than a quota allows, or than a start needs. */
-            close_without_room(store);
+        if (is_out_of_space(error, out_message)) { /* More was free than a quota allows, or than a start needs. */
+            close_and_free_space(store);
             error = open_parts(store, &identity, &repairs, out_message);
         }
     }

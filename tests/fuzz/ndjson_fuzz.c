@@ -239,7 +239,7 @@ void redirect_or_problem(struct request *request, const struct problem *problem)
     world.redirected = true;
 }
 
-bool answer_has_room(struct request *request, size_t size) {
+bool answer_reserve_space(struct request *request, size_t size) {
     (void)request;
     (void)size;
     return true;

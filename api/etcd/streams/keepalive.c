@@ -238,7 +238,7 @@ void gateway_keepalive(struct request *request) {
         gateway_json_fail(request,
                           &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
                                                   .text = "etcdserver: one request may renew at most 100000 leases"});
-    } else if (!answer_has_room(request, write.count * LINE_BYTES)) {
+    } else if (!answer_reserve_space(request, write.count * LINE_BYTES)) {
         gateway_json_fail(request,
                           &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = "etcdserver: too many requests"});
     } else {

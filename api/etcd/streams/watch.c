@@ -393,7 +393,7 @@ static void serve_watch(struct gateway_stream *stream, const struct store *store
     }
 }
 
-static void on_readable(void *context, const struct node_query_answer *result);
+static void on_readable(void *context, const struct node_query_response *result);
 
 /* Responds to progress requests, or begins a read if watches are due and the stream has space. May end the stream. */
 static void continue_stream(struct gateway_stream *stream) {
@@ -420,7 +420,7 @@ static void continue_stream(struct gateway_stream *stream) {
 
 /* A watch that was requested after the read began needs another read. So do those behind it: clients match `created`
  * responses to their requests by order. */
-static void on_readable(void *context, const struct node_query_answer *result) {
+static void on_readable(void *context, const struct node_query_response *result) {
     struct gateway_stream *stream = context;
     if (result->problem.code != PROBLEM_NONE) {
         fail_stream(stream, &result->problem);

@@ -19,7 +19,7 @@ struct place {
     char url[MEMBERS_URL_SIZE];
     char client_url[MEMBERS_URL_SIZE];
     uint64_t ticket; /* The pending request for its status; 0: none. */
-    uint64_t asked_us;
+    uint64_t requested_us;
     uint64_t round_trip_us;
     char *body; /* Its status, owned; NULL: not reachable. */
     size_t size;
@@ -157,7 +157,7 @@ static bool has_news(const struct place *place) {
     return place->noted != place->events_noted || place->live->api->now_ms - place->events_ms >= MEMBERS_LIVE_EVENTS_MS;
 }
 
-static void ask_events(struct place *place) {
+static void fetch_events(struct place *place) {
     char url[MEMBERS_URL_SIZE + 24];
     snprintf(url, sizeof url, "%s/raft/v1/events", place->url);
     place->events_noted = place->noted;
@@ -165,7 +165,7 @@ static void ask_events(struct place *place) {
 }
 
 /* A restarted node counts its events from 0, so any different number means a change. */
-static void look_at_status(struct place *place) {
+static void process_status(struct place *place) {
     struct api *api = place->live->api;
     struct json_span status = {place->body, place->size};
     if (client_urls_read(status, place->client_url)) {
@@ -173,7 +173,7 @@ static void look_at_status(struct place *place) {
     }
     if (json_member_uint64(status, "events", RAFT_NUMBER_MAX, &place->noted) && has_news(place) &&
         place->events_ticket == 0) {
-        ask_events(place);
+        fetch_events(place);
     }
 }
 
@@ -185,8 +185,8 @@ static void got_status(void *context, unsigned status, const char *body, size_t 
     discard_views(place->live);
     if (status == 200 && take_object(body, size, &place->body, &place->size) &&
         status_is_of((struct json_span){place->body, place->size}, place->id, place->live->status.cluster_id)) {
-        place->round_trip_us = propose_latency_now_us() - place->asked_us;
-        look_at_status(place);
+        place->round_trip_us = propose_latency_now_us() - place->requested_us;
+        process_status(place);
     } else {
         free(place->body);
         place->body = NULL;
@@ -197,11 +197,11 @@ static void got_status(void *context, unsigned status, const char *body, size_t 
 static void ask(struct place *place) {
     char url[MEMBERS_URL_SIZE + 24];
     snprintf(url, sizeof url, "%s/raft/v1/status", place->url);
-    place->asked_us = propose_latency_now_us();
+    place->requested_us = propose_latency_now_us();
     place->ticket = peers_get(place->live->api->peers, url, API_NODE_REQUEST_TIMEOUT_MS, got_status, place);
 }
 
-static void ask_self(struct place *place) {
+static void update_self(struct place *place) {
     struct members_live *live = place->live;
     place->told = true;
     place->noted = live->status.events;
@@ -229,7 +229,7 @@ void members_live_turn(struct api *api) {
     discard_views(live);
     node_status(api->node, &live->status);
     list_all(live);
-    ask_self(find(live, live->status.id));
+    update_self(find(live, live->status.id));
     size_t others = 0;
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
         others += is_other(live, i) ? 1 : 0;
@@ -316,7 +316,7 @@ struct json_span members_live_view(struct api *api, bool inside) {
     return (struct json_span){writer->data, writer->size};
 }
 
-static struct members_live_sent *find_told(struct members_live_sent told[RAFT_MEMBERS_MAX + 1], struct members_live *live,
+static struct members_live_sent *find_sent(struct members_live_sent told[RAFT_MEMBERS_MAX + 1], struct members_live *live,
                                            raft_node_id id) {
     struct members_live_sent *free_one = NULL;
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
@@ -340,7 +340,7 @@ void members_live_send_events(struct api *api, struct members_live_sent told[RAF
         if (place->id == 0 || place->events == NULL) {
             continue;
         }
-        struct members_live_sent *known = find_told(told, live, place->id);
+        struct members_live_sent *known = find_sent(told, live, place->id);
         if (known->version != place->events_version) {
             known->version = place->events_version;
             tell(context, place->id, api->now_ms - place->events_ms, (struct json_span){place->events, place->events_size});

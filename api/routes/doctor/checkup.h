@@ -169,7 +169,7 @@ struct checkup_node {
     char why_not_ready[PROBLEM_DETAIL_SIZE]; /* From its last status; otherwise empty. */
 
     char role[16];
-    raft_node_id said_leader; /* 0: it knows none. */
+    raft_node_id reported_leader; /* 0: it knows none. */
     /* The reason why it waits. For a member of a restored cluster: the nodes that have yet to join. */
     char waits_for[CHECKUP_TEXT_SIZE - 64];
     struct checkup_wait wait;
@@ -321,7 +321,7 @@ enum checkup_reach checkup_why_not(const char *url, enum peers_failure failure);
 /* Records this node's events, which are ordered oldest first. */
 void checkup_take_events(struct checkup *checkup, const struct event *events, size_t count, uint64_t now_ms);
 /* Records another node's events (GET /raft/v1/events). */
-void checkup_take_told_events(struct checkup *checkup, const struct cJSON *told);
+void checkup_take_peer_events(struct checkup *checkup, const struct cJSON *told);
 /* Records which nodes a node can reach (GET /raft/v1/reach). */
 void checkup_take_reach(struct checkup *checkup, size_t place, const struct cJSON *reach);
 

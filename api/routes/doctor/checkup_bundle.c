@@ -165,7 +165,7 @@ static void advise_unreachable(const struct situation *situation, struct checkup
     }
     /* A node with damaged data exits at its start. */
     if (checkup_is_stopped(situation->checkup, situation->node) && has_fact(situation, REPLACEABLE) &&
-        !has_fact(situation, HEARD)) {
+        !has_fact(situation, IN_CONTACT)) {
         add_join(situation, found, "if its log reports damaged data");
     }
     if (offers_removal) {

@@ -151,7 +151,7 @@ const struct checkup_node *checkup_find_blocked_leader(const struct checkup *che
     const size_t self = (size_t)(checkup_find(checkup, checkup->self) - checkup->nodes);
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
-        if (checkup_takes_part(checkup, node) && node->said_leader == node->id &&
+        if (checkup_takes_part(checkup, node) && node->reported_leader == node->id &&
             checkup->reach[i][self] == CHECKUP_NOT_REACHED) {
             return node;
         }
@@ -176,7 +176,7 @@ static void advise_choice_of_cluster(const struct checkup *checkup, struct check
                         label.text, checkup_name_flag(checkup, "replace").text);
 }
 
-static void look_at_leader(const struct checkup *checkup, struct checkup_findings *findings) {
+static void check_leader(const struct checkup *checkup, struct checkup_findings *findings) {
     struct checkup_voters voters = checkup_voters(checkup);
     if (checkup->cluster_id[0] == '\0' || checkup->leader != 0 || voters.all == 0) {
         return;
@@ -213,10 +213,10 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
 }
 
 /* Reports frequent leader changes. A network or a machine that often fails for seconds seems healthy most of the time. */
-static void look_at_changes(const struct checkup *checkup, struct checkup_findings *findings) {
+static void check_leader_changes(const struct checkup *checkup, struct checkup_findings *findings) {
     /* A leader transfers its leadership on request and when it is stopped, but also by itself if its disk stalls. */
-    size_t asked_for = checkup->disk_stalled ? 0 : checkup->handed_over;
-    if (checkup->leader_changes - asked_for <= CHECKUP_LEADER_CHANGES) {
+    size_t requested = checkup->disk_stalled ? 0 : checkup->handed_over;
+    if (checkup->leader_changes - requested <= CHECKUP_LEADER_CHANGES) {
         return;
     }
     struct checkup_finding *found = checkup_add(findings, &finding_leader_changes, 0);
@@ -337,7 +337,7 @@ static void advise_odd_voters(const struct checkup *checkup, struct checkup_find
 
 /* Checks the number of voters. It can be changed only while there is a leader, and is not final until all nodes of a
  * restored cluster have joined. */
-static void look_at_voters(const struct checkup *checkup, struct checkup_findings *findings) {
+static void check_voters(const struct checkup *checkup, struct checkup_findings *findings) {
     struct checkup_voters counted = checkup_voters(checkup);
     size_t voters = checkup->leader != 0 && !counted.more_to_come ? counted.all : 0;
     if (voters == 1) {
@@ -372,7 +372,7 @@ static bool list_versions(const struct checkup *checkup, bool of_machine, char l
     return mixed;
 }
 
-static void look_at_versions(const struct checkup *checkup, struct checkup_findings *findings) {
+static void check_versions(const struct checkup *checkup, struct checkup_findings *findings) {
     char list[CHECKUP_TEXT_SIZE] = "";
     if (list_versions(checkup, true, list)) {
         struct checkup_finding *found = checkup_add(findings, &finding_mixed_machines, 0);
@@ -391,7 +391,7 @@ static void look_at_versions(const struct checkup *checkup, struct checkup_findi
 }
 
 /* Reports members that hold the feature level back. If there are none, the upgrade can be finished (docs/upgrade.md). */
-static void look_at_levels(const struct checkup *checkup, struct checkup_findings *findings) {
+static void check_levels(const struct checkup *checkup, struct checkup_findings *findings) {
     const struct service_command upgrade = service_format_exec(&checkup->service, checkup->self, "raftctl upgrade");
     const struct checkup_node *newest = NULL;
     const struct checkup_node *leader = NULL; /* Others may not have all of the log yet. */
@@ -427,9 +427,9 @@ static void look_at_levels(const struct checkup *checkup, struct checkup_finding
 }
 
 void checkup_cluster(const struct checkup *checkup, struct checkup_findings *findings) {
-    look_at_leader(checkup, findings);
-    look_at_changes(checkup, findings);
-    look_at_voters(checkup, findings);
-    look_at_versions(checkup, findings);
-    look_at_levels(checkup, findings);
+    check_leader(checkup, findings);
+    check_leader_changes(checkup, findings);
+    check_voters(checkup, findings);
+    check_versions(checkup, findings);
+    check_levels(checkup, findings);
 }

@@ -85,11 +85,11 @@ static void advise_member_update(const struct checkup *checkup, struct checkup_f
 
 /* A survivor was recovered, and the majority that was given up is back: either may have taken the newest writes. */
 static bool do_both_serve(const struct checkup *checkup, const struct checkup_node *node) {
-    return checkup_is_elsewhere(checkup, node) && checkup->leader != 0 && node->said_leader != 0;
+    return checkup_is_elsewhere(checkup, node) && checkup->leader != 0 && node->reported_leader != 0;
 }
 
-static void tell_elsewhere(const struct checkup *checkup, const struct checkup_node *node,
-                           struct checkup_findings *findings) {
+static void report_other_cluster(const struct checkup *checkup, const struct checkup_node *node,
+                                 struct checkup_findings *findings) {
     struct checkup_finding *found = checkup_add(findings, &finding_other_cluster, node->id);
     if (checkup->leader != 0 && (node->id == checkup->leader || is_heard(checkup, node))) {
         checkup_say(found->problem, "node %s is in this cluster, but its URL leads to a node of another cluster",
@@ -106,7 +106,7 @@ static void tell_elsewhere(const struct checkup *checkup, const struct checkup_n
         checkup_say(found->problem, "two clusters are serving: node %s is in another one, which has a leader, too",
                     node->label.text);
         checkup_say(found->evidence, "%s is in cluster %s, led by node %" PRIu64 "; this is cluster %s, led by node %s",
-                    node->url, node->cluster_id, node->said_leader, checkup->cluster_id,
+                    node->url, node->cluster_id, node->reported_leader, checkup->cluster_id,
                     checkup_label(checkup, checkup->leader).text);
         checkup_advise(found, checkup_doctor_command(checkup, node->id, checkup_client_url(node)));
         checkup_remark(found, "decide which one is in use before you move any data away: both may have newer writes");
@@ -147,8 +147,8 @@ static bool advise_start_of_container(const struct checkup *checkup, const struc
     return true;
 }
 
-static void tell_stranger(const struct checkup *checkup, const struct checkup_node *node,
-                          struct checkup_findings *findings) {
+static void report_wrong_node(const struct checkup *checkup, const struct checkup_node *node,
+                              struct checkup_findings *findings) {
     struct checkup_finding *found = checkup_add(findings, &finding_other_cluster, node->id);
     /* Identical nodes get an id with their disk (--discover): one that comes back without it is another member. */
     if (checkup_find(checkup, node->said_id) != NULL && strcmp(node->cluster_id, checkup->cluster_id) == 0) {
@@ -171,8 +171,8 @@ static void tell_stranger(const struct checkup *checkup, const struct checkup_no
 }
 
 /* Reports a rejected token or certificate. The node runs, so neither a restart nor its removal would help. */
-static void tell_refusal(const struct checkup *checkup, size_t place, const struct view *view,
-                         struct checkup_findings *findings) {
+static void report_rejection(const struct checkup *checkup, size_t place, const struct view *view,
+                             struct checkup_findings *findings) {
     const struct checkup_node *node = &checkup->nodes[place];
     size_t self = (size_t)(checkup_find(checkup, checkup->self) - checkup->nodes);
     bool told = checkup->reach[self][place] == view->refusal; /* This node's own call was rejected. */
@@ -227,8 +227,8 @@ static void advise_call(const struct checkup *checkup, const struct checkup_node
     checkup_remark(found, "on %s: check host name, firewall and route", view->missed_by);
 }
 
-static void tell_silent(const struct checkup *checkup, size_t place, const struct view *view,
-                        struct checkup_findings *findings) {
+static void report_silence(const struct checkup *checkup, size_t place, const struct view *view,
+                           struct checkup_findings *findings) {
     const struct checkup_node *node = &checkup->nodes[place];
     const struct checkup_peer *peer = checkup_find_peer(checkup, 1, node->id);
     const char *why = node->why[0] != '\0' ? node->why : checkup->reach_why[view->caller][place];
@@ -409,8 +409,8 @@ static void report_move(const struct checkup *checkup, const struct checkup_node
 }
 
 /* Reports a node that can be reached, but with which the leader has long had no contact. */
-static void look_at_contact(const struct checkup *checkup, const struct checkup_node *node,
-                            struct checkup_findings *findings) {
+static void check_contact(const struct checkup *checkup, const struct checkup_node *node,
+                          struct checkup_findings *findings) {
     const struct checkup_peer *peer = checkup_find_peer(checkup, 1, node->id);
     if (peer == NULL || peer->last_contact_ms < CHECKUP_SILENT_MS || !checkup_takes_part(checkup, node)) {
         return;
@@ -445,22 +445,22 @@ void checkup_contacts(const struct checkup *checkup, struct checkup_findings *fi
         if (has_moved(checkup, node, &view)) {
             report_move(checkup, node, findings);
         } else if (checkup_is_elsewhere(checkup, node)) {
-            tell_elsewhere(checkup, node, findings);
+            report_other_cluster(checkup, node, findings);
         } else if (has_wrong_url(checkup, node)) {
             report_links(checkup, i, &view, &finding_other_cluster, findings);
         } else if (node->answered && !checkup_is_ours(checkup, node)) {
-            tell_stranger(checkup, node, findings);
+            report_wrong_node(checkup, node, findings);
         } else if (node->url_problem[0] != '\0') {
             report_new_url(node, findings);
         } else if (view.refusal != CHECKUP_NOT_TRIED) {
-            tell_refusal(checkup, i, &view, findings);
+            report_rejection(checkup, i, &view, findings);
         } else if (!self && !node->answered && view.reached == 0) {
-            tell_silent(checkup, i, &view, findings);
+            report_silence(checkup, i, &view, findings);
         } else if (view.reached < view.tried) {
             report_links(checkup, i, &view,
                          view.reached == 0 ? &finding_advertise_unreachable : &finding_partly_unreachable, findings);
         } else {
-            look_at_contact(checkup, node, findings);
+            check_contact(checkup, node, findings);
         }
     }
 }

@@ -37,9 +37,9 @@ raft_node_id checkup_find_caller(const struct checkup *checkup, const struct che
 static unsigned find_node_facts(const struct checkup *checkup, const struct checkup_node *node) {
     const bool is_elsewhere = checkup_is_elsewhere(checkup, node);
     return (node->id == checkup->self ? SELF : 0) | (node->answered && node->cluster_id[0] == '\0' ? EMPTY : 0) |
-           (is_elsewhere ? ELSEWHERE : 0) | (checkup_is_heard(checkup, node->id) ? HEARD : 0) |
+           (is_elsewhere ? ELSEWHERE : 0) | (checkup_is_heard(checkup, node->id) ? IN_CONTACT : 0) |
            (checkup_may_be_lost(checkup, node->id) ? LONG_SILENT : 0) |
-           (is_elsewhere && node->said_leader != 0 ? LEADS_ELSEWHERE : 0) |
+           (is_elsewhere && node->reported_leader != 0 ? LEADS_ELSEWHERE : 0) |
            (checkup->leader != 0 && checkup_is_replaceable(checkup, node) ? REPLACEABLE : 0) |
            (checkup_find_caller(checkup, node, CHECKUP_TOKEN_REFUSED) != 0 ? TOKEN_REJECTED : 0);
 }

@@ -16,7 +16,7 @@ enum fact {
     SELF = 1 << 5,
     EMPTY = 1 << 6,
     ELSEWHERE = 1 << 7,
-    HEARD = 1 << 8,
+    IN_CONTACT = 1 << 8,
     LONG_SILENT = 1 << 9,
     LEADS_ELSEWHERE = 1 << 10, /* Its cluster is another one, and has a leader. */
     REPLACEABLE = 1 << 11,     /* There is a leader, and the other voters are a majority with the data. */

@@ -32,7 +32,7 @@ enum command {
     DOCTOR,
     DOCTOR_OF_ANOTHER,
     CALL,
-    LOOK_UP,
+    RESOLVE,
     UPGRADE,
     GROW,
     RESTORE,
@@ -119,7 +119,7 @@ static struct service_command format_command(const struct checkup *checkup, cons
         return service_format_exec(service, find_another(checkup), "raftd doctor");
     case CALL:
         return format_call(checkup, node);
-    case LOOK_UP:
+    case RESOLVE:
         return format_lookup(checkup, node);
     case UPGRADE:
         return service_format_upgrade(service, "");
@@ -156,11 +156,11 @@ static const struct cure {
     {&finding_one_voter, ALWAYS, 0, NULL, GROW, "this adds two voters"},
     {&finding_even_voters, ALWAYS, 0, NULL, GROW, "once all pods run, this makes their number odd"},
 
-    {&finding_member_silent, HEARD, 0, NULL, CALL, "if this keeps failing, " NETWORK},
-    {&finding_member_silent, ALWAYS, HEARD, NULL, DESCRIBE,
+    {&finding_member_silent, IN_CONTACT, 0, NULL, CALL, "if this keeps failing, " NETWORK},
+    {&finding_member_silent, ALWAYS, IN_CONTACT, NULL, DESCRIBE,
      "its events show why it does not run; if it is ready, " NETWORK},
-    {&finding_member_silent, ALWAYS, HEARD, "if it keeps crashing", LOG, ""},
-    {&finding_member_silent, ALWAYS, HEARD, "if it hangs", RESTART, ""},
+    {&finding_member_silent, ALWAYS, IN_CONTACT, "if it keeps crashing", LOG, ""},
+    {&finding_member_silent, ALWAYS, IN_CONTACT, "if it hangs", RESTART, ""},
     {&finding_member_silent, LONG_SILENT | REPLACEABLE, 0, "if its machine or its data is lost for good", REBUILD,
      DELETES_DATA},
     {&finding_refused, TOKEN_REJECTED, 0, NULL, NO_COMMAND,
@@ -169,12 +169,12 @@ static const struct cure {
      "renew the rejected certificate in its node's TLS Secret, from an authority that all nodes trust; " RENEWAL},
     {&finding_advertise_unreachable, ALWAYS, 0, NULL, CALL, NETWORK},
     {&finding_partly_unreachable, ALWAYS, 0, NULL, CALL, NETWORK},
-    {&finding_name_lookup, ALWAYS, 0, NULL, LOOK_UP, NETWORK},
+    {&finding_name_lookup, ALWAYS, 0, NULL, RESOLVE, NETWORK},
     {&finding_loopback_name, ALWAYS, 0, NULL, DESCRIBE, NETWORK},
     {&finding_loopback_listener, ALWAYS, 0, NULL, DESCRIBE, NETWORK},
     {&finding_other_cluster, ALWAYS, ELSEWHERE, NULL, DESCRIBE, "another pod may have its old address; " NETWORK},
     {&finding_other_cluster, ELSEWHERE, 0, NULL, DOCTOR, "is that cluster in use? Its data may be newer"},
-    {&finding_other_cluster, ELSEWHERE | REPLACEABLE, HEARD | LEADS_ELSEWHERE, "only if that data is old", REBUILD,
+    {&finding_other_cluster, ELSEWHERE | REPLACEABLE, IN_CONTACT | LEADS_ELSEWHERE, "only if that data is old", REBUILD,
      DELETES_DATA},
 
     {&finding_lost_disk, EMPTY | REPLACEABLE, 0, NULL, LOG, "the pod replaces its member by itself; the log shows how far"},

@@ -119,8 +119,8 @@ static void report_missing_nodes(const struct checkup *checkup, const struct che
                         list, checkup->has_etcd_options ? "RAFTD_KEEP_INITIAL_CLUSTER=true and " : "");
 }
 
-static void look_at_place(const struct checkup *checkup, const struct checkup_node *node,
-                          struct checkup_findings *findings) {
+static void check_membership(const struct checkup *checkup, const struct checkup_node *node,
+                             struct checkup_findings *findings) {
     if (checkup_has_lost_disk(checkup, node)) {
         report_lost_disk(checkup, node, findings);
     } else if (strcmp(node->role, "waiting") == 0) {
@@ -148,8 +148,8 @@ static void check_outsider(const struct checkup *checkup, struct checkup_finding
 
 /* -- Disks -- */
 
-static void look_at_speed(const struct checkup *checkup, const struct checkup_node *node,
-                          struct checkup_findings *findings) {
+static void check_disk_speed(const struct checkup *checkup, const struct checkup_node *node,
+                             struct checkup_findings *findings) {
     if (node->stalled) {
         struct checkup_finding *found = checkup_add(findings, &finding_disk_stalled, node->id);
         checkup_say(found->problem, "the disk of node %s does not respond", node->label.text);
@@ -198,8 +198,7 @@ static void advise_after_backup(const struct checkup *checkup, const struct chec
     }
 }
 
-static void look_at_files(const struct checkup *checkup, const struct checkup_node *node,
-                          struct checkup_findings *findings) {
+static void check_files(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {
     if (node->files_deleted) {
         struct checkup_finding *found = checkup_add(findings, &finding_files_deleted, node->id);
         checkup_say(found->problem, "node %s has lost files that it needs to start: do NOT restart it", node->label.text);
@@ -216,8 +215,8 @@ static void look_at_files(const struct checkup *checkup, const struct checkup_no
     }
 }
 
-static void look_at_room(const struct checkup *checkup, const struct checkup_node *node,
-                         struct checkup_findings *findings) {
+static void check_disk_space(const struct checkup *checkup, const struct checkup_node *node,
+                             struct checkup_findings *findings) {
     uint64_t wanted = node->storage_bytes > CHECKUP_FREE_BYTES ? node->storage_bytes : (uint64_t)CHECKUP_FREE_BYTES;
     const uint64_t mib = 1024 * 1024;
     /* Before version 0.8.0, a node reports a deleted directory as full. */
@@ -313,8 +312,8 @@ static void check_extended_quota(const struct checkup *checkup, struct checkup_f
     }
 }
 
-static void look_at_certificate(const struct checkup *checkup, const struct checkup_node *node,
-                                struct checkup_findings *findings) {
+static void check_certificate(const struct checkup *checkup, const struct checkup_node *node,
+                              struct checkup_findings *findings) {
     uint64_t expires_s = node->certificate_expires_s;
     uint64_t left_s = expires_s > checkup->now_s ? expires_s - checkup->now_s : 0;
     if (expires_s == 0 || left_s >= CHECKUP_EXPIRES_SOON_S) {
@@ -342,8 +341,8 @@ static void advise_log_search(const struct checkup *checkup, const char *option,
     checkup_remark(found, "its log lists clients without %s; then restart it without that option", credential);
 }
 
-static void look_at_tokens(const struct checkup *checkup, const struct checkup_node *node,
-                           struct checkup_findings *findings) {
+static void check_tokens(const struct checkup *checkup, const struct checkup_node *node,
+                         struct checkup_findings *findings) {
     if (node->tokens_optional) {
         struct checkup_finding *found = checkup_add(findings, &finding_tokens_optional, node->id);
         checkup_say(found->problem, "node %s accepts requests without a token", node->label.text);
@@ -366,7 +365,7 @@ static void check_token_file(const struct checkup *checkup, const struct checkup
     }
 }
 
-static void look_at_tls(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {
+static void check_tls(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {
     if (node->tls_optional) {
         struct checkup_finding *found = checkup_add(findings, &finding_tls_optional, node->id);
         checkup_say(found->problem, "node %s accepts connections without TLS", node->label.text);
@@ -416,8 +415,8 @@ static bool has_forgotten(const struct checkup *checkup, const struct checkup_no
            checkup_takes_part(checkup, node);
 }
 
-static void tell_forgotten(const struct checkup *checkup, const struct checkup_node *node,
-                           struct checkup_findings *findings) {
+static void report_lost_entries(const struct checkup *checkup, const struct checkup_node *node,
+                                struct checkup_findings *findings) {
     struct checkup_finding *found = checkup_add(findings, &finding_forgot_entries, node->id);
     checkup_say(found->problem, "node %s has forgotten entries: its data directory is an older copy, or a clone runs",
                 node->label.text);
@@ -465,8 +464,8 @@ static void report_contradiction(const struct checkup *checkup, const struct che
 
 /* Reports a member that is behind, and has made no progress in CHECKUP_APART_MS. Entries that were appended in that time do
  * not count. A disk that accepts no entries has its own finding. */
-static void look_at_progress(const struct checkup *checkup, const struct checkup_node *node,
-                             struct checkup_findings *findings) {
+static void check_progress(const struct checkup *checkup, const struct checkup_node *node,
+                           struct checkup_findings *findings) {
     const struct checkup_peer *before = checkup_find_peer(checkup, 0, node->id);
     const struct checkup_peer *after = checkup_find_peer(checkup, 1, node->id);
     uint64_t last = checkup->leader_last_index;
@@ -500,22 +499,22 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         if (node->awaited || !checkup_is_ours(checkup, node)) { /* The node that waits for it reports the reason. */
             continue;
         }
-        look_at_place(checkup, node, findings);
-        look_at_speed(checkup, node, findings);
-        look_at_files(checkup, node, findings);
-        look_at_room(checkup, node, findings);
-        look_at_certificate(checkup, node, findings);
-        look_at_tokens(checkup, node, findings);
+        check_membership(checkup, node, findings);
+        check_disk_speed(checkup, node, findings);
+        check_files(checkup, node, findings);
+        check_disk_space(checkup, node, findings);
+        check_certificate(checkup, node, findings);
+        check_tokens(checkup, node, findings);
         check_token_file(checkup, node, findings);
-        look_at_tls(checkup, node, findings);
+        check_tls(checkup, node, findings);
         check_open_ports(node, findings);
         check_options(checkup, node, findings);
         if (node->contradicted_at != 0) {
             report_contradiction(checkup, node, findings);
         } else if (has_forgotten(checkup, node)) {
-            tell_forgotten(checkup, node, findings);
+            report_lost_entries(checkup, node, findings);
         } else if (!node->is_halted) {
-            look_at_progress(checkup, node, findings);
+            check_progress(checkup, node, findings);
         }
     }
     check_outsider(checkup, findings);

@@ -271,7 +271,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     node->was_ready |= node->why_not_ready[0] == '\0';
     node->level = response_json_uint64(response_json_object(status, "level"), "known");
     read_text(response_json_object(status, "level"), "upgrade_adds", node->upgrade_adds, sizeof node->upgrade_adds);
-    node->said_leader = response_json_uint64(response_json_object(status, "leader"), "id");
+    node->reported_leader = response_json_uint64(response_json_object(status, "leader"), "id");
     node->term = response_json_uint64(status, "term");
     node->last_term = response_json_uint64(status, "last_term");
     response_json_number(status, "last_index", &node->last_index);
@@ -382,7 +382,7 @@ void checkup_take_events(struct checkup *checkup, const struct event *events, si
     }
 }
 
-void checkup_take_told_events(struct checkup *checkup, const cJSON *reported) {
+void checkup_take_peer_events(struct checkup *checkup, const cJSON *reported) {
     const cJSON *element;
     cJSON_ArrayForEach(element, response_json_array(reported, "events")) {
         uint64_t ago_ms = 0;

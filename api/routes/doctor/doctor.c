@@ -132,13 +132,13 @@ static void tell(struct visit *visit) {
 
 /* -- Requests to the members -- */
 
-static void ask_all(struct visit *visit);
+static void start_round(struct visit *visit);
 
 static void again(struct request *request) {
     struct visit *visit = request->state;
     http_set_no_due(request);
     visit->time = 1;
-    ask_all(visit);
+    start_round(visit);
 }
 
 static void take_status(struct visit *visit, const struct node_request *one, const cJSON *value) {
@@ -176,14 +176,14 @@ static void take(struct visit *visit, const struct node_request *one) {
     if (strcmp(one->path, REACH) == 0) {
         checkup_take_reach(checkup, (size_t)(checkup_find(checkup, one->id) - checkup->nodes), value);
     } else if (strcmp(one->path, EVENTS) == 0) {
-        checkup_take_told_events(checkup, value);
+        checkup_take_peer_events(checkup, value);
     } else {
         take_status(visit, one, value);
     }
     cJSON_Delete(value);
 }
 
-static void all_told(void *context) {
+static void on_round_done(void *context) {
     struct visit *visit = context;
     uint64_t now_ms = visit->request->api->now_ms;
     uint64_t next_ms = visit->begun_ms + CHECKUP_APART_MS;
@@ -205,7 +205,7 @@ static void undo(struct request *request) {
 }
 
 /* Records this node's status. It goes through JSON, so that the same code reads it as for the other nodes. */
-static void ask_self(struct visit *visit, size_t place) {
+static void take_own_status(struct visit *visit, size_t place) {
     const struct api *api = visit->request->api;
     struct node_status *status = api_read_status(api);
     struct json_writer writer = {0};
@@ -220,13 +220,13 @@ static void ask_self(struct visit *visit, size_t place) {
     json_writer_discard(&writer);
 }
 
-static void ask_all(struct visit *visit) {
-    visit->ask = node_requests_create(visit->request->api, 2 * CHECKUP_NODES_MAX, all_told, visit);
+static void start_round(struct visit *visit) {
+    visit->ask = node_requests_create(visit->request->api, 2 * CHECKUP_NODES_MAX, on_round_done, visit);
     for (size_t i = 0; i < visit->checkup.count; i++) {
         struct checkup_node *node = &visit->checkup.nodes[i];
         node->answered = false;
         if (node->id == visit->checkup.self) {
-            ask_self(visit, i);
+            take_own_status(visit, i);
             continue;
         }
         node_requests_add(visit->ask, node->id, node->url, STATUS, API_NODE_REQUEST_TIMEOUT_MS);
@@ -336,7 +336,7 @@ void doctor_handle(struct request *request) {
     free(status);
     visit->request = request;
     visit->begun_ms = api->now_ms;
-    ask_all(visit);
+    start_round(visit);
     if (visit->ask->pending > 0) {
         request_wait(request, undo, visit);
     } else {

@@ -128,7 +128,7 @@ static enum machine_verdict read_kind(const char *text, size_t size, struct oper
 
 /* -- Transactions -- */
 
-static enum machine_verdict look_at_condition(struct json_span element, struct machine_output why) {
+static enum machine_verdict validate_condition(struct json_span element, struct machine_output why) {
     struct operation operation;
     struct operation_text key;
     struct hashmap_condition ignored;
@@ -141,7 +141,7 @@ static enum machine_verdict look_at_condition(struct json_span element, struct m
 
 /* Validates one command of a txn. A txn must not contain another one: each would nest the values in its result two levels
  * deeper, and a value may already have the greatest depth that nodes accept from each other. */
-static enum machine_verdict look_at_command(struct json_span element, struct machine_output why) {
+static enum machine_verdict validate_command(struct json_span element, struct machine_output why) {
     struct hashmap_command ignored;
     struct operation operation;
     if (read_kind(element.data, element.size, &operation, &ignored, why) == MACHINE_REFUSED) {
@@ -152,9 +152,9 @@ static enum machine_verdict look_at_command(struct json_span element, struct mac
 }
 
 /* Validates each element of the array, if the array is present. */
-static enum machine_verdict look_at_elements(struct json_span array, const char *member,
-                                             enum machine_verdict (*look)(struct json_span, struct machine_output),
-                                             struct machine_output why) {
+static enum machine_verdict validate_elements(struct json_span array, const char *member,
+                                              enum machine_verdict (*look)(struct json_span, struct machine_output),
+                                              struct machine_output why) {
     if (array.data == NULL) {
         return MACHINE_DONE;
     }
@@ -181,11 +181,11 @@ static enum machine_verdict read_txn(const struct operation *operation, struct h
     if (out_command->then.data == NULL && out_command->otherwise.data == NULL) {
         return operation_refuse(why, "a txn must have \"then\" or \"else\": an array of commands");
     }
-    if (look_at_elements(out_command->conditions, "if", look_at_condition, why) == MACHINE_REFUSED ||
-        look_at_elements(out_command->then, "then", look_at_command, why) == MACHINE_REFUSED) {
+    if (validate_elements(out_command->conditions, "if", validate_condition, why) == MACHINE_REFUSED ||
+        validate_elements(out_command->then, "then", validate_command, why) == MACHINE_REFUSED) {
         return MACHINE_REFUSED;
     }
-    return look_at_elements(out_command->otherwise, "else", look_at_command, why);
+    return validate_elements(out_command->otherwise, "else", validate_command, why);
 }
 
 /* -- Commands -- */
@@ -293,11 +293,11 @@ static enum machine_verdict check_txn_command(struct json_span element, struct m
 static enum machine_verdict check_txn(const struct hashmap_kind *kind, const struct operation *txn,
                                       struct machine_output why) {
     if (form_check(&kind->form, txn, why) == MACHINE_REFUSED ||
-        look_at_elements(txn->members[OPERATION_IF], "if", check_txn_condition, why) == MACHINE_REFUSED ||
-        look_at_elements(txn->members[OPERATION_THEN], "then", check_txn_command, why) == MACHINE_REFUSED) {
+        validate_elements(txn->members[OPERATION_IF], "if", check_txn_condition, why) == MACHINE_REFUSED ||
+        validate_elements(txn->members[OPERATION_THEN], "then", check_txn_command, why) == MACHINE_REFUSED) {
         return MACHINE_REFUSED;
     }
-    return look_at_elements(txn->members[OPERATION_ELSE], "else", check_txn_command, why);
+    return validate_elements(txn->members[OPERATION_ELSE], "else", check_txn_command, why);
 }
 
 /* Rejects more than hashmap_read: a command in a log must mean the same to all versions. A misspelled member is reported

@@ -33,7 +33,7 @@ struct exec_process *exec_process_start(const char *command, const struct exec_h
     struct program_message message;
     process->program = program_start(command, &message);
     if (process->program == NULL ||
-        !program_ask(process->program, &request, 1, MACHINE_EXEC_LONG_MS, &response, &message) ||
+        !program_call(process->program, &request, 1, MACHINE_EXEC_LONG_MS, &response, &message) ||
         !exec_hello_parse(response, &process->hello, &message) ||
         !exec_hello_check_compatible(first, &process->hello, &message)) {
         process->hello = *first;

@@ -263,7 +263,7 @@ static bool restore(void *opaque, struct machine_input snapshot, struct machine_
 
 /* -- The table -- */
 
-#define CLEAN_EXIT "has ended with exit code 0" /* The message of program_ask. */
+#define CLEAN_EXIT "has ended with exit code 0" /* The message of program_call. */
 
 /* Starts the program, and sets `first_hello`. Returns NULL with a message if the program cannot be used. */
 static struct program *probe_program(const char *path, struct json_writer *operations,
@@ -271,7 +271,7 @@ static struct program *probe_program(const char *path, struct json_writer *opera
     const struct json_span request = json_span_of(EXEC_HELLO_REQUEST);
     struct json_span response;
     struct program *program = program_start_service(path, out_message);
-    bool is_usable = program != NULL && program_ask(program, &request, 1, MACHINE_EXEC_LONG_MS, &response, out_message) &&
+    bool is_usable = program != NULL && program_call(program, &request, 1, MACHINE_EXEC_LONG_MS, &response, out_message) &&
                      exec_hello_parse(response, &first_hello, out_message);
     if (is_usable && machine_by_name(first_hello.name) != NULL) {
         is_usable = fail(out_message, "calls itself %s, which is the name of a built-in state machine", first_hello.name);

@@ -58,7 +58,7 @@ static bool size_fits(const struct machine *machine, size_t least) {
            memory_rest_is_zero(machine, sizeof *machine, size);
 }
 
-static bool look_over(const char *path, const struct machine *machine, struct machine_library_message *out_message) {
+static bool validate_table(const char *path, const struct machine *machine, struct machine_library_message *out_message) {
     const size_t least = offsetof(struct machine, may_have_changed);
     if (machine == NULL) {
         return fail(out_message, "%s: %s() returned NULL", path, SYMBOL);
@@ -88,7 +88,7 @@ static bool look_over(const char *path, const struct machine *machine, struct ma
  * used. */
 static const struct machine *take(const char *path, const struct machine *machine,
                                   struct machine_library_message *out_message) {
-    if (!look_over(path, machine, out_message)) {
+    if (!validate_table(path, machine, out_message)) {
         return NULL;
     }
     whole = (struct machine){0};

@@ -185,7 +185,7 @@ void program_make_expendable(const struct program *program) {
 
 /* Sets the message to how the program has ended, after it has closed its input or output. Leaves the process for
  * program_end to reap. Returns false. */
-static bool tell_end(const struct program *program, struct program_message *out_message) {
+static bool describe_exit(const struct program *program, struct program_message *out_message) {
     const struct timespec pause = {.tv_nsec = 1000000L};
     siginfo_t info = {.si_pid = 0};
     for (int waited_ms = 0; waited_ms < FAREWELL_MS && info.si_pid == 0; waited_ms++) {
@@ -211,13 +211,13 @@ bool program_has_exited(const struct program *program) {
 struct patience {
     uint32_t deadline_ms;
     uint32_t passed_ms;
-    uint64_t looked_ms; /* The last reading of the clock. */
+    uint64_t sampled_ms; /* The last reading of the clock. */
 };
 
 /* Adds the time since the last reading of the clock, however it was spent. Returns false once the deadline has passed. */
 static bool has_time(struct patience *patience) {
-    uint64_t now = now_us(CLOCK_MONOTONIC) / 1000, passed = now - patience->looked_ms;
-    patience->looked_ms = now;
+    uint64_t now = now_us(CLOCK_MONOTONIC) / 1000, passed = now - patience->sampled_ms;
+    patience->sampled_ms = now;
     patience->passed_ms += passed < SLICE_MS ? (uint32_t)passed : SLICE_MS;
     return patience->passed_ms < patience->deadline_ms;
 }
@@ -315,7 +315,7 @@ static struct json_span get_unread(const struct program *program) {
 
 /* Describes unread output that responds to no request. Returns false. */
 static bool fail_stray(struct program *program, struct program_message *out_message) {
-    struct patience timeout = {.deadline_ms = FAREWELL_MS, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
+    struct patience timeout = {.deadline_ms = FAREWELL_MS, .sampled_ms = now_us(CLOCK_MONOTONIC) / 1000};
     close_if_open(&program->offered);
     /* An unbuffered print arrives word by word. */
     while (program->bytes[program->size - 1] != '\n' && get_unread(program).size < READ_SIZE && has_time(&timeout) &&
@@ -337,7 +337,7 @@ bool program_check_idle(struct program *program, struct program_message *out_mes
     }
     enum reading reading = read_some(program);
     if (reading == READING_END) {
-        return tell_end(program, out_message);
+        return describe_exit(program, out_message);
     }
     if (reading == READING_NOTHING) {
         return true;
@@ -385,7 +385,7 @@ static bool consume_frame(struct program *program, const struct frame *frame, st
 
 enum frame_status program_try_receive(struct program *program, uint32_t wait_ms, struct json_span *out_response,
                                       struct program_message *out_message) {
-    struct patience patience = {.deadline_ms = wait_ms, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
+    struct patience patience = {.deadline_ms = wait_ms, .sampled_ms = now_us(CLOCK_MONOTONIC) / 1000};
     assert(program->pending > 0);
     program->waited_ms = 0;
     if (program->written == 0 && !program_check_idle(program, out_message)) { /* Older output would pass for a response. */
@@ -418,7 +418,7 @@ enum frame_status program_try_receive(struct program *program, uint32_t wait_ms,
         }
         const size_t received = get_unread(program).size;
         if (wait_for(program, must_write(program), &patience) && read_some(program) == READING_END) {
-            tell_end(program, out_message);
+            describe_exit(program, out_message);
             return FRAME_INVALID;
         }
         in_time = has_time(&patience) || get_unread(program).size == received + READ_SIZE; /* The pipe has more. */
@@ -462,8 +462,8 @@ bool program_poll_first(struct program *program) {
     }
 }
 
-bool program_ask(struct program *program, const struct json_span *pieces, size_t count, uint32_t deadline_ms,
-                 struct json_span *out_answer, struct program_message *out_message) {
+bool program_call(struct program *program, const struct json_span *pieces, size_t count, uint32_t deadline_ms,
+                  struct json_span *out_answer, struct program_message *out_message) {
     program_enqueue(program, pieces, count);
     return program_receive(program, deadline_ms, out_answer, out_message);
 }

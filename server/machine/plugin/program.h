@@ -64,7 +64,7 @@ bool program_has_exited(const struct program *program);
 /* Returns true if the program has not read all of the enqueued requests. */
 bool program_has_unread_input(const struct program *program);
 /* Calls program_enqueue and program_receive. */
-bool program_ask(struct program *program, const struct json_span *pieces, size_t count, uint32_t deadline_ms,
-                 struct json_span *out_answer, struct program_message *out_message);
+bool program_call(struct program *program, const struct json_span *pieces, size_t count, uint32_t deadline_ms,
+                  struct json_span *out_answer, struct program_message *out_message);
 
 #endif

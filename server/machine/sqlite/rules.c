@@ -265,7 +265,7 @@ static int authorize(void *context, int action, const char *first, const char *s
 }
 
 /* Rejects the largest rowid, after which SQLite would choose rowids at random. */
-static void look_at_rowid(void *context, int action, const char *database, const char *table, sqlite3_int64 rowid) {
+static void check_rowid(void *context, int action, const char *database, const char *table, sqlite3_int64 rowid) {
     struct connection *connection = context;
     (void)database;
     connection->has_inserted |= action == SQLITE_INSERT;
@@ -330,6 +330,6 @@ bool rules_install(struct connection *connection) {
         sqlite3_drop_modules(connection->db, kept_modules);
     }
     sqlite3_set_authorizer(connection->db, authorize, connection);
-    sqlite3_update_hook(connection->db, look_at_rowid, connection);
+    sqlite3_update_hook(connection->db, check_rowid, connection);
     return functions_install(connection) && refuse_functions(connection);
 }

@@ -205,7 +205,7 @@ static void describe_blockers(const struct node *node, const struct member_level
 /* Returns true if a node is about to be added. Its level was checked against a log that does not have the new level yet. */
 static bool is_adding_member(const struct node *node) {
     enum member_change_leader_state state = node->member_change_leader->state;
-    return state == MEMBER_CHANGE_LEADER_ASKING || state == MEMBER_CHANGE_LEADER_BEGINNING;
+    return state == MEMBER_CHANGE_LEADER_PROBING || state == MEMBER_CHANGE_LEADER_BEGINNING;
 }
 
 static void append_level_entry(struct node *node) {

@@ -33,7 +33,7 @@ static bool check_request(const struct node *node, const struct message_request 
            problem_reject(out_problem, PROBLEM_OVERLOADED, "too many forwarded queries are waiting");
 }
 
-static void on_query_done(void *context, const struct node_query_answer *outcome) {
+static void on_query_done(void *context, const struct node_query_response *outcome) {
     struct waiting_peer *peer = context;
     struct message_answer response = waiting_peer_response(peer, &outcome->problem);
     /* A former leader may have applied its successor's commands with another version. */

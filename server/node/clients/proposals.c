@@ -65,7 +65,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
     proposal->forward = wait.forward;
     proposal->done = done;
     proposal->context = context;
-    bool full = !content->continues && !proposals_has_room(node, proposal->count, proposal->bytes);
+    bool full = !content->continues && !proposals_has_capacity(node, proposal->count, proposal->bytes);
     proposals_count_in(node, proposal);
     node->work = true;
     uint64_t ticket = proposal->ticket;
@@ -139,7 +139,7 @@ void proposals_fail(struct node *node, struct proposal *proposal, const struct p
     proposals_finish(node, proposal);
 }
 
-void proposals_answer_early(struct node *node, struct proposal *proposal, const struct problem *problem) {
+void proposals_respond_early(struct node *node, struct proposal *proposal, const struct problem *problem) {
     struct proposal *copy = proposal_allocate(proposal->count);
     *copy = (struct proposal){
         .next_in_bucket = proposal->next_in_bucket,

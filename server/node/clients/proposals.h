@@ -102,7 +102,7 @@ void proposals_clear(struct proposals *proposals);
 /* -- The window: how many commands may wait (proposals_window.c) -- */
 
 /* Returns true if the queue has space for a request. An empty queue has space for any. */
-bool proposals_has_room(const struct node *node, size_t commands, uint64_t bytes);
+bool proposals_has_capacity(const struct node *node, size_t commands, uint64_t bytes);
 /* Return how much of one request may enter the log at once. */
 size_t proposals_piece_commands(const struct node *node);
 uint64_t proposals_piece_bytes(const struct node *node);
@@ -190,7 +190,7 @@ void proposals_requeue(struct node *node, struct proposal *proposal);
 /* Returns false while the proposal's observer would call a busy state machine. */
 bool proposals_may_respond(const struct node *node, const struct proposal *proposal);
 /* Responds to the client now. The proposal stays in its list to receive its outcomes, but no longer has a callback. */
-void proposals_answer_early(struct node *node, struct proposal *proposal, const struct problem *problem);
+void proposals_respond_early(struct node *node, struct proposal *proposal, const struct problem *problem);
 bool proposals_is_overdue(const struct node *node, const struct proposal *proposal);
 /* Sets the problem of a proposal that has timed out. */
 void proposals_time_out_problem(const struct node *node, const struct proposal *proposal, bool entered_log,

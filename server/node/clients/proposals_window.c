@@ -2,7 +2,7 @@
  *
  * Throughput depends on disks, network and state machine, so the window of commands adapts. A proposal that completes
  * quickly grows the window by its own size, which doubles it per round trip. A slow one shrinks it at once. The bytes need
- * no such window, because the API makes large requests wait before they get here (node_has_room). */
+ * no such window, because the API makes large requests wait before they get here (node_has_capacity). */
 #include "server/node/clients/forwards.h"
 #include "server/base/min_max.h"
 #include "server/node/node_state.h"
@@ -54,7 +54,7 @@ static bool fits_limit(uint64_t waiting, uint64_t more, uint64_t chunk, uint64_t
     return waiting <= chunk || waiting + more <= limit;
 }
 
-bool proposals_has_room(const struct node *node, size_t commands, uint64_t bytes) {
+bool proposals_has_capacity(const struct node *node, size_t commands, uint64_t bytes) {
     const struct proposals *proposals = node->proposals;
     uint64_t commands_window = is_stuck(node) ? min_commands_window(node) : proposals->commands_window;
     uint64_t chunk_commands = proposals_piece_commands(node);
@@ -109,9 +109,9 @@ static bool is_leader_slow(const struct node *node) {
     return false;
 }
 
-bool node_has_room(const struct node *node, uint64_t bytes) {
+bool node_has_capacity(const struct node *node, uint64_t bytes) {
     uint64_t slow_window = fraction_of(node->options.limits.queued_bytes_max, PROPOSALS_SLOW_PART, PROPOSALS_BYTES_MIN);
-    return proposals_has_room(node, 1, bytes) &&
+    return proposals_has_capacity(node, 1, bytes) &&
            (fits_window(node->proposals->bytes_ahead, bytes, proposals_piece_bytes(node), slow_window) ||
             !(is_stuck(node) || is_leader_slow(node)));
 }

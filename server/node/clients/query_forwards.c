@@ -65,17 +65,17 @@ static bool needs_retry(const struct message_answer *response) {
 }
 
 /* Returns the response for the client, in one allocation with its result. */
-static struct node_query_answer *copy_response(const struct message_answer *response) {
+static struct node_query_response *copy_response(const struct message_answer *response) {
     if (response->problem.code != PROBLEM_NONE) {
-        struct node_query_answer failure = {.problem = response->problem};
+        struct node_query_response failure = {.problem = response->problem};
         failure.problem.outcome_unknown = false;
         return memory_copy(&failure, sizeof failure);
     }
     const struct json_span result = response->read_result;
-    struct node_query_answer *copy = memory_alloc(sizeof *copy + result.size);
+    struct node_query_response *copy = memory_alloc(sizeof *copy + result.size);
     char *bytes = (char *)(copy + 1);
     memory_put(bytes, result.data, result.size);
-    *copy = (struct node_query_answer){
+    *copy = (struct node_query_response){
         .index = response->read_index, .term = response->read_term, .result = {bytes, result.size}};
     return copy;
 }

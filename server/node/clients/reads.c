@@ -138,13 +138,13 @@ static void unpark_if_due(struct node *node) {
 
 /* Returns true if this node can request the query's read index: the leader for any query, and a follower for one that may
  * be forwarded. */
-static bool may_ask(const struct reads_query *query, bool lease, bool leading) {
+static bool may_request(const struct reads_query *query, bool lease, bool leading) {
     return query->state == READS_NEW && query->lease == lease && (leading || query->forward) && !query->is_for_leader;
 }
 
-static bool any_to_ask(const struct reads *reads, bool lease, bool leading) {
+static bool has_query_to_request(const struct reads *reads, bool lease, bool leading) {
     for (size_t i = reads->parked.count; i < reads->count; i++) {
-        if (may_ask(&reads->list[i], lease, leading)) {
+        if (may_request(&reads->list[i], lease, leading)) {
             return true;
         }
     }
@@ -155,8 +155,8 @@ static uint64_t join_question(struct node *node, bool lease, bool leading) {
     struct reads *reads = node->reads;
     uint64_t question = node_new_number(node);
     for (size_t i = reads->parked.count; i < reads->count; i++) {
-        if (may_ask(&reads->list[i], lease, leading)) {
-            reads->list[i].state = READS_ASKING;
+        if (may_request(&reads->list[i], lease, leading)) {
+            reads->list[i].state = READS_REQUESTING;
             reads->list[i].question = question;
         }
     }
@@ -164,24 +164,24 @@ static uint64_t join_question(struct node *node, bool lease, bool leading) {
 }
 
 /* Requests a read index from the consensus module. `from` is the member that needs it, or 0. */
-static void ask_module(struct node *node, uint64_t question, bool lease, raft_node_id from) {
+static void request_from_core(struct node *node, uint64_t question, bool lease, raft_node_id from) {
     bool taken = lease ? raft_read_lease(node->core, question) : raft_read_for(node->core, question, from);
     assert(taken);
     (void)taken;
 }
 
-static size_t asks_out(const struct reads *reads, bool lease) {
+static size_t count_requests(const struct reads *reads, bool lease) {
     size_t count = 0;
-    for (size_t i = 0; i < reads->ask_count; i++) {
-        count += reads->asks[i].lease == lease ? 1 : 0;
+    for (size_t i = 0; i < reads->request_count; i++) {
+        count += reads->requests[i].lease == lease ? 1 : 0;
     }
     return count;
 }
 
-static void ask_leader(struct node *node, const struct members_member *leader, bool lease) {
+static void request_from_leader(struct node *node, const struct members_member *leader, bool lease) {
     struct reads *reads = node->reads;
     uint64_t question = join_question(node, lease, false);
-    reads->asks[reads->ask_count++] = (struct reads_ask){question, lease, raft_commit_index(node->core)};
+    reads->requests[reads->request_count++] = (struct reads_request){question, lease, raft_commit_index(node->core)};
     struct message_request request;
     request.kind = MESSAGE_READ_INDEX;
     request.round = 0;
@@ -193,16 +193,16 @@ static void ask_leader(struct node *node, const struct members_member *leader, b
 static void ask(struct node *node, bool lease) {
     struct reads *reads = node->reads;
     bool leading = node_is_leader(node);
-    if (!any_to_ask(reads, lease, leading)) {
+    if (!has_query_to_request(reads, lease, leading)) {
         return;
     }
     if (leading) {
-        ask_module(node, join_question(node, lease, true), lease, 0);
+        request_from_core(node, join_question(node, lease, true), lease, 0);
         return;
     }
     const struct members_member *leader = members_history_find(&node->members_history, node_leader(node));
-    if (leader != NULL && asks_out(reads, lease) < READS_ASKS_MAX && node_is_due(node, reads->retry_ms)) {
-        ask_leader(node, leader, lease);
+    if (leader != NULL && count_requests(reads, lease) < READS_REQUESTS_MAX && node_is_due(node, reads->retry_ms)) {
+        request_from_leader(node, leader, lease);
     }
 }
 
@@ -211,7 +211,7 @@ static void ask(struct node *node, bool lease) {
 static void settle(struct reads *reads, uint64_t question, bool ok, raft_index index) {
     for (size_t i = reads->parked.count; i < reads->count; i++) {
         struct reads_query *query = &reads->list[i];
-        if (query->state != READS_ASKING || query->question != question) {
+        if (query->state != READS_REQUESTING || query->question != question) {
             continue;
         }
         query->state = ok ? READS_WAITING : READS_NEW;
@@ -221,7 +221,7 @@ static void settle(struct reads *reads, uint64_t question, bool ok, raft_index i
     }
 }
 
-static void answer_peer(struct node *node, const struct reads_peer *peer, bool ok, raft_index index) {
+static void respond_to_peer(struct node *node, const struct reads_peer *peer, bool ok, raft_index index) {
     if (!ok) {
         struct problem problem;
         problem_set(&problem, PROBLEM_NOT_LEADER, false, "node %" PRIu64 " is not the leader", node->options.id);
@@ -235,7 +235,7 @@ static void answer_peer(struct node *node, const struct reads_peer *peer, bool o
     node_reply(node, peer->ticket, &answer);
 }
 
-static void ask_for_peers(struct node *node) {
+static void request_for_peers(struct node *node) {
     struct reads *reads = node->reads;
     bool leading = node_is_leader(node);
     for (size_t i = 0; i < reads->peer_count;) {
@@ -243,12 +243,12 @@ static void ask_for_peers(struct node *node) {
         if (!peer->asked && !leading) {
             struct reads_peer refused = *peer;
             *peer = reads->peers[--reads->peer_count];
-            answer_peer(node, &refused, false, 0);
+            respond_to_peer(node, &refused, false, 0);
             continue;
         }
         if (!peer->asked) {
             peer->asked = true;
-            ask_module(node, peer->question, peer->lease, peer->from);
+            request_from_core(node, peer->question, peer->lease, peer->from);
         }
         i++;
     }
@@ -257,7 +257,7 @@ static void ask_for_peers(struct node *node) {
 void reads_turn(struct node *node) {
     if (node->core != NULL) {
         unpark_if_due(node);
-        ask_for_peers(node);
+        request_for_peers(node);
         ask(node, false);
         ask(node, true);
     }
@@ -269,7 +269,7 @@ void reads_confirmed(struct node *node, const struct raft_read_answer *answer) {
         if (reads->peers[i].question == answer->ticket) {
             struct reads_peer peer = reads->peers[i];
             reads->peers[i] = reads->peers[--reads->peer_count];
-            answer_peer(node, &peer, answer->ok, answer->index);
+            respond_to_peer(node, &peer, answer->ok, answer->index);
             return;
         }
     }
@@ -280,13 +280,13 @@ void reads_confirmed(struct node *node, const struct raft_read_answer *answer) {
 static void end_index_request(struct node *node, uint64_t question, const struct message_answer *response) {
     struct reads *reads = node->reads;
     size_t at = 0;
-    while (at < reads->ask_count && reads->asks[at].question != question) {
+    while (at < reads->request_count && reads->requests[at].question != question) {
         at++;
     }
-    assert(at < reads->ask_count);
+    assert(at < reads->request_count);
     const bool ok = response != NULL && response->problem.code == PROBLEM_NONE &&
-                    contradiction_check_read(node, response, reads->asks[at].committed, reads->asks[at].lease);
-    reads->asks[at] = reads->asks[--reads->ask_count];
+                    contradiction_check_read(node, response, reads->requests[at].committed, reads->requests[at].lease);
+    reads->requests[at] = reads->requests[--reads->request_count];
     if (!ok) {
         reads->retry_ms = node->now_ms + node->options.heartbeat_ms / 2 + 1;
     }
@@ -315,7 +315,7 @@ void reads_receive(struct node *node, const struct message_request *request, uin
                               .ticket = ticket,
                               .round = request->round};
     if (!node_is_leader(node)) {
-        answer_peer(node, &peer, false, 0);
+        respond_to_peer(node, &peer, false, 0);
         return;
     }
     node->work = true;
@@ -348,7 +348,7 @@ static void write_session(const struct reads_query *query, const struct sessions
 static void query_session(struct node *node, const struct reads_query *query) {
     struct json_writer result = {0};
     struct sessions_answer last;
-    struct node_query_answer answer = {.index = node->applier.applied.index, .term = node->applier.applied.term};
+    struct node_query_response answer = {.index = node->applier.applied.index, .term = node->applier.applied.term};
     if (sessions_last(node->applier.sessions, sessions_owned_id(query->owner, query->session, answer.index), &last)) {
         write_session(query, &last, &result);
         answer.result = (struct json_span){result.data, result.size};
@@ -365,7 +365,7 @@ static struct query_request make_request(const struct reads_query *query) {
 }
 
 /* Responds to the query at position `at`. It ends, unless the callback postpones it. */
-static void deliver_response(struct reads *reads, size_t at, const struct node_query_answer *response) {
+static void deliver_response(struct reads *reads, size_t at, const struct node_query_response *response) {
     struct reads_query *query = &reads->list[at];
     const size_t outer = reads->delivering;
     query->state = READS_ENDED;
@@ -511,7 +511,7 @@ static void deliver_one(struct node *node, size_t at, const struct reads_query *
         }
         return;
     }
-    struct node_query_answer answer = {
+    struct node_query_response answer = {
         .problem = *problem, .index = node->applier.applied.index, .term = node->applier.applied.term};
     query->done(query->context, &answer);
 }
@@ -520,7 +520,7 @@ static void deliver_one(struct node *node, size_t at, const struct reads_query *
 static void deliver_returned(struct node *node, size_t at) {
     struct reads *reads = node->reads;
     struct reads_query *query = &reads->list[at];
-    struct node_query_answer *response = query->response;
+    struct node_query_response *response = query->response;
     query->response = NULL;
     deliver_response(reads, at, response);
     free(response);
@@ -536,7 +536,7 @@ static void route_query(struct node *node, size_t at) {
         deliver_returned(node, at);
         return;
     }
-    bool is_pending = query->state == READS_NEW || query->state == READS_ASKING || query->state == READS_WAITING;
+    bool is_pending = query->state == READS_NEW || query->state == READS_REQUESTING || query->state == READS_WAITING;
     if (!is_pending || query->done == NULL || !query_forwards_accepts(query)) {
         return;
     }
@@ -634,14 +634,15 @@ static void check_requests(const struct node *node) {
     const struct reads *reads = node->reads;
     const struct requests_in_flight *calls = node->requests_in_flight;
     bool are_sent = true;
-    for (size_t i = 0; i < reads->ask_count; i++) {
-        are_sent = are_sent && requests_in_flight_has(calls, MESSAGE_READ_INDEX, reads->asks[i].question);
+    for (size_t i = 0; i < reads->request_count; i++) {
+        are_sent = are_sent && requests_in_flight_has(calls, MESSAGE_READ_INDEX, reads->requests[i].question);
     }
     for (size_t i = 0; i < reads->forwards.count; i++) {
         are_sent = are_sent && requests_in_flight_has(calls, MESSAGE_READ_INDEX, reads->forwards.tickets[i]);
     }
     INVARIANT("each slot for a read at the leader has one request in flight",
-              are_sent && reads->ask_count + reads->forwards.count == requests_in_flight_count(calls, MESSAGE_READ_INDEX));
+              are_sent &&
+                  reads->request_count + reads->forwards.count == requests_in_flight_count(calls, MESSAGE_READ_INDEX));
 }
 
 void reads_check_invariants(const struct node *node) {

@@ -3,8 +3,8 @@
  *     requesting --- read index known ---> waiting --- applied that far ---> responded
  *
  * All queries of one kind (linearizable, lease) that arrive in a turn share one request for a read index, a "question". The
- * leader makes it to the consensus module, and a follower to the leader by /raft/v1/read_index. While two requests of a
- * kind are pending at the leader, newer queries are collected for the next one. */
+ * leader makes it to the consensus module, and a follower to the leader by /raft/v1/read_index. While READS_REQUESTS_MAX
+ * requests of a kind are pending at the leader, newer queries are collected for the next one. */
 #ifndef RAFTD_READS_H
 #define RAFTD_READS_H
 
@@ -12,18 +12,18 @@
 #include "server/node/node.h"
 
 enum {
-    READS_ASKS_MAX = 2,
+    READS_REQUESTS_MAX = 2,
     READS_MARK_MS = 1000 /* Without a responsive leader, a mark expires, and the applied state must suffice. */
 };
 
 enum reads_state {
-    READS_NEW,       /* Its index has not been requested. */
-    READS_ASKING,    /* It waits for the read index of request `question`. */
-    READS_WAITING,   /* `index` must be applied. */
-    READS_FORWARDED, /* The leader is running the query (query_forwards.h). */
-    READS_RETURNED,  /* `response` is set. */
-    READS_RUNNING,   /* The state machine is running the query. */
-    READS_ENDED      /* The next reads_deliver removes it from the list. */
+    READS_NEW,        /* Its index has not been requested. */
+    READS_REQUESTING, /* It waits for the read index of request `question`. */
+    READS_WAITING,    /* `index` must be applied. */
+    READS_FORWARDED,  /* The leader is running the query (query_forwards.h). */
+    READS_RETURNED,   /* `response` is set. */
+    READS_RUNNING,    /* The state machine is running the query. */
+    READS_ENDED       /* The next reads_deliver removes it from the list. */
 };
 
 struct reads_query {
@@ -47,13 +47,13 @@ struct reads_query {
     struct json_span query;
     node_query_done done; /* NULL: the client is gone. */
     void *context;
-    struct account_client *client;      /* As passed to node_postpone_query. Borrowed while `done` is set. */
-    size_t response_bytes;              /* As passed to node_postpone_query; 0: the query was not postponed. */
-    struct node_query_answer *response; /* The leader's response to the forwarded query, or NULL. Owned. */
+    struct account_client *client;        /* As passed to node_postpone_query. Borrowed while `done` is set. */
+    size_t response_bytes;                /* As passed to node_postpone_query; 0: the query was not postponed. */
+    struct node_query_response *response; /* The leader's response to the forwarded query, or NULL. Owned. */
 };
 
 /* A pending request to the leader for a read index. */
-struct reads_ask {
+struct reads_request {
     uint64_t question;
     bool lease;
     raft_index committed; /* The commit index when the request was sent. */
@@ -88,8 +88,8 @@ struct reads {
     struct reads_peer *peers; /* Owned. */
     size_t peer_count;
     size_t peer_capacity;
-    struct reads_ask asks[2 * READS_ASKS_MAX];
-    size_t ask_count;
+    struct reads_request requests[2 * READS_REQUESTS_MAX];
+    size_t request_count;
     uint64_t retry_ms; /* The earliest time for another request, after the leader has rejected one or was unreachable. */
     struct query_forwards forwards;
     size_t peer_query_count; /* The number of queries in `list` that followers have forwarded. */

@@ -123,7 +123,7 @@ void state_quota_applied(struct node *node) {
 
 /* -- Retries -- */
 
-static void on_read_done(void *context, const struct node_query_answer *response) {
+static void on_read_done(void *context, const struct node_query_response *response) {
     struct node *node = context;
     struct state_quota *quota = node->state_quota;
     if (response->problem.code == PROBLEM_NONE) {

@@ -25,7 +25,7 @@ uint64_t links_tick_ms(const struct node *node) {
 }
 
 static struct contact_link *get_link(struct node *node, raft_node_id id) {
-    contacts_asked(node, id);
+    contacts_record_request(node, id);
     return &contacts_find(node->contacts, id)->link;
 }
 

@@ -71,11 +71,11 @@ bool member_change_leader_is_automatic(const struct node *node) {
     const struct member_change_leader *lead = node->member_change_leader;
     const enum change_kind kind = lead->change.kind;
     if (!lead->found && kind == CHANGE_PROMOTE) {
-        return (lead->change.if_in_sync && lead->state == MEMBER_CHANGE_LEADER_ASKING) ||
+        return (lead->change.if_in_sync && lead->state == MEMBER_CHANGE_LEADER_PROBING) ||
                members_find(&lead->origin, change_subject(&lead->change)->id)->wants_vote;
     }
     return !lead->found && (kind == CHANGE_CLAIM || kind == CHANGE_DESCRIBE ||
-                            (kind == CHANGE_MOVE && lead->state == MEMBER_CHANGE_LEADER_ASKING));
+                            (kind == CHANGE_MOVE && lead->state == MEMBER_CHANGE_LEADER_PROBING));
 }
 
 bool member_change_leader_is_unclear(const struct node *node) {
@@ -518,7 +518,7 @@ static void probe_new_url(struct node *node) {
 
 static void begin_probing(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
-    lead->state = MEMBER_CHANGE_LEADER_ASKING;
+    lead->state = MEMBER_CHANGE_LEADER_PROBING;
     lead->since = node_new_number(node);
     lead->give_up_ms = node->now_ms + RAFT_CATCH_UP_SILENCE_MS;
     lead->requested_ms = node->now_ms;
@@ -677,12 +677,12 @@ void member_change_leader_turn(struct node *node) {
         lead->state = MEMBER_CHANGE_LEADER_RUNNING;
         lead->found = true;
         lead->term = raft_current_term(node->core);
-    } else if (lead->state == MEMBER_CHANGE_LEADER_ASKING && lead->change.kind == CHANGE_PROMOTE &&
+    } else if (lead->state == MEMBER_CHANGE_LEADER_PROBING && lead->change.kind == CHANGE_PROMOTE &&
                lead->change.if_in_sync) {
         check_learner(node);
-    } else if (lead->state == MEMBER_CHANGE_LEADER_ASKING && lead->change.kind == CHANGE_MOVE) {
+    } else if (lead->state == MEMBER_CHANGE_LEADER_PROBING && lead->change.kind == CHANGE_MOVE) {
         probe_new_url(node);
-    } else if (lead->state == MEMBER_CHANGE_LEADER_ASKING) {
+    } else if (lead->state == MEMBER_CHANGE_LEADER_PROBING) {
         probe_new_members(node);
     } else if (lead->state == MEMBER_CHANGE_LEADER_BEGINNING) {
         begin_change(node);

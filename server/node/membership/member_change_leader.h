@@ -21,7 +21,7 @@ enum {
 
 enum member_change_leader_state {
     MEMBER_CHANGE_LEADER_IDLE,
-    MEMBER_CHANGE_LEADER_ASKING,
+    MEMBER_CHANGE_LEADER_PROBING,
     MEMBER_CHANGE_LEADER_BEGINNING, /* Until an entry of this term is committed, and a majority has responded. */
     MEMBER_CHANGE_LEADER_RUNNING,
     MEMBER_CHANGE_LEADER_HANDING_OVER

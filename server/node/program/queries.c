@@ -53,7 +53,7 @@ bool queries_explain_wait(const struct node *node, const struct query_request *q
 
 /* Sets the problem of the response, or its result, which lies in `writer`. */
 static void query_machine(struct node *node, struct json_span text, struct json_writer *writer,
-                          struct node_query_answer *response) {
+                          struct node_query_response *response) {
     struct operation_reply reply = {.writer = writer};
     enum machine_verdict verdict = machine_check_operations(
         node->options.machine, text, (uint32_t)node->options.limits.txn_operations_max, operation_output(&reply));

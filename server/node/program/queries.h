@@ -9,12 +9,12 @@
 
 /* The end of a query. The spans are borrowed for the call. Only a service's program sets more than `response`. */
 struct query_end {
-    bool must_repeat;                  /* The process or the state was lost. The response is meaningless. */
-    struct node_query_answer response; /* With a problem, the result is empty or a deliberate refusal. */
-    struct json_span reads;            /* The reads that a watched query has reported; empty if it has reported none. */
-    uint64_t elapsed_ms;               /* The whole time, without any in which the node stood still. */
-    uint64_t duration_ms;              /* The part of that time that has passed between turns. */
-    bool is_timeout;                   /* It has failed at the time limit of a handler. */
+    bool must_repeat;                    /* The process or the state was lost. The response is meaningless. */
+    struct node_query_response response; /* With a problem, the result is empty or a deliberate refusal. */
+    struct json_span reads;              /* The reads that a watched query has reported; empty if it has reported none. */
+    uint64_t elapsed_ms;                 /* The whole time, without any in which the node stood still. */
+    uint64_t duration_ms;                /* The part of that time that has passed between turns. */
+    bool is_timeout;                     /* It has failed at the time limit of a handler. */
 };
 
 struct query_request {

@@ -300,7 +300,7 @@ static void name_own(struct node *node, const struct storage_snapshot *file, uin
     snapshots->fresh = *file;
     snapshots->bytes -= log_bytes;
     snapshots->state_bytes = snapshots->peak_bytes = state_bytes;
-    snapshots->look_ms = 0;
+    snapshots->cut_retry_ms = 0;
     retention_drop_backup(node);
 }
 
@@ -437,7 +437,7 @@ static void cut(struct node *node, raft_index kept) {
     struct snapshots *snapshots = node->snapshots;
     raft_index base = raft_base(node->core).index;
     raft_index goal = cut_goal(node, get_oldest_index(snapshots));
-    if (goal <= base || (node->now_ms < snapshots->look_ms && !snapshots->cleanup.expects_space)) {
+    if (goal <= base || (node->now_ms < snapshots->cut_retry_ms && !snapshots->cleanup.expects_space)) {
         return;
     }
     raft_index through = cut_now(node, kept);
@@ -446,7 +446,7 @@ static void cut(struct node *node, raft_index kept) {
         raft_compact(node->core, through);
     }
     if (through < goal) {
-        snapshots->look_ms = node->now_ms + node->options.election_timeout_ms;
+        snapshots->cut_retry_ms = node->now_ms + node->options.election_timeout_ms;
     }
 }
 
@@ -481,7 +481,7 @@ void snapshots_name(struct node *node, const struct storage_snapshot *snapshot) 
     snapshots->requested[SNAPSHOT_FOR_IDLENESS] = 0;
     retention_drop_backup(node);
     retention_end_undo(node);
-    snapshots->look_ms = 0;
+    snapshots->cut_retry_ms = 0;
     node->work = true;
 }
 
@@ -547,11 +547,11 @@ void snapshots_record_loss(struct node *node, const struct storage_snapshot *fil
 
 /* Handles a disk that has become full: drops what keeps the log long, and frees what an earlier process has cut but may
  * have left on the disk. */
-static void look_at_disk(struct node *node) {
+static void check_full_disk(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
     bool full = disk_space_is_full(node);
     if (full && !snapshots->was_full) {
-        snapshots->look_ms = 0;
+        snapshots->cut_retry_ms = 0;
         if (raft_base(node->core).index > 0) {
             cleanup_schedule_entries(node);
         }
@@ -562,7 +562,7 @@ static void look_at_disk(struct node *node) {
 /* Whatever holds now: what is applied later in this turn may make any of them matter. */
 static void wait_for_all(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
-    node_is_due(node, snapshots->look_ms);
+    node_is_due(node, snapshots->cut_retry_ms);
     node_is_due(node, snapshots->retry_ms);
     node_is_due(node, snapshots->again_ms);
 }
@@ -615,7 +615,7 @@ void snapshots_turn(struct node *node, raft_index kept) {
     if (node->core == NULL) {
         return;
     }
-    look_at_disk(node);
+    check_full_disk(node);
     if (retention_takes_space(node) && snapshots_are_settled(node)) {
         advance_retention(node);
     }

@@ -68,8 +68,8 @@ struct snapshots {
     struct storage_snapshot fresh;  /* Complete, and to be named by the next write; length 0: none. */
     struct storage_snapshot naming; /* In write `naming_write`; 0: none. */
     uint64_t naming_write;
-    uint64_t cut_write; /* The newest pending write that cuts the start of the log; 0: none. */
-    uint64_t look_ms;   /* When to retry a cut that had to keep entries that were still needed. */
+    uint64_t cut_write;    /* The newest pending write that cuts the start of the log; 0: none. */
+    uint64_t cut_retry_ms; /* When to retry a cut that had to keep entries that were still needed. */
     unsigned holds;
 };
 

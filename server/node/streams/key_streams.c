@@ -391,7 +391,7 @@ static void end_stream(struct key_stream *stream, const struct problem *problem)
     stream->watcher.ended(stream->watcher.context, problem, &position);
 }
 
-static void on_initial_read(void *context, const struct node_query_answer *response) {
+static void on_initial_read(void *context, const struct node_query_response *response) {
     struct key_stream *stream = context;
     assert(stream->state == KEY_STREAM_READING);
     if (response->problem.code != PROBLEM_NONE) {

@@ -99,7 +99,7 @@ static void end_watch(struct query_watches_watch *watch, const struct problem *p
 }
 
 /* Opens the watch once its initial read completes, that is, once the state is as new as its consistency requires. */
-static void on_initial_read(void *context, const struct node_query_answer *response) {
+static void on_initial_read(void *context, const struct node_query_response *response) {
     struct query_watches_watch *watch = context;
     assert(watch->state == QUERY_WATCHES_READING);
     if (response->problem.code != PROBLEM_NONE) {
@@ -236,7 +236,7 @@ static void end_all(struct query_watches_topic *topic, const struct message_outc
 }
 
 static void deliver_response(struct node *node, struct query_watches_topic *topic,
-                             const struct node_query_answer *response) {
+                             const struct node_query_response *response) {
     /* Either may have happened during a long query. */
     if (!fitness_is_usable(&node->fitness) || own_membership_is_removed(node)) {
         topic->wanted = true;

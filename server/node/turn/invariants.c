@@ -58,7 +58,7 @@ const char *node_find_leftover(const struct node *node) {
         !memory_rest_is_zero(proposals->buckets, 0, sizeof proposals->buckets)) {
         return "a proposal";
     }
-    if (reads->count > 0 || reads->peer_count > 0 || reads->ask_count > 0 || reads->forwards.count > 0) {
+    if (reads->count > 0 || reads->peer_count > 0 || reads->request_count > 0 || reads->forwards.count > 0) {
         return "a query";
     }
     if (node->log_reads->count > 0) {

@@ -181,9 +181,9 @@ static bool load_state(struct node *node, const struct storage_state *state, str
  * respond to its peers until then. If the state machine is slow, the node stops applying, and reads the remaining entries
  * again once it serves. */
 enum {
-    REPLAY_MS_MAX = 2000,     /* The time for any log, in addition to that for its bytes. */
-    REPLAY_BYTES_PER_US = 64, /* The lowest rate at which a large log is applied to its end. */
-    REPLAY_LOOK_ENTRIES = 256 /* Entries between two checks of the clock, unless a single one may take long. */
+    REPLAY_MS_MAX = 2000,      /* The time for any log, in addition to that for its bytes. */
+    REPLAY_BYTES_PER_US = 64,  /* The lowest rate at which a large log is applied to its end. */
+    REPLAY_CHECK_ENTRIES = 256 /* Entries between two checks of the clock, unless a single one may take long. */
 };
 
 struct log_reading {
@@ -197,7 +197,7 @@ struct log_reading {
 static void replay(struct log_reading *reading, const struct raft_entry *entry) {
     struct node *node = reading->node;
     reading->deadline_us += entry->size / REPLAY_BYTES_PER_US;
-    bool checks_clock = entry->id.index % REPLAY_LOOK_ENTRIES == 0 || node->io.standby.begin != NULL;
+    bool checks_clock = entry->id.index % REPLAY_CHECK_ENTRIES == 0 || node->io.standby.begin != NULL;
     if (checks_clock && node_metrics_now_us(node) >= reading->deadline_us) {
         reading->replay_through = 0;
     }

@@ -375,11 +375,11 @@ static void receive_offer(struct node *node, const struct message_request *reque
     if (request->is_sealed && request->leader_hash.index > lineage->seal.index) {
         lineage->seal = request->leader_hash;
     }
-    if (request->raft.term == lineage->heard_term && request->raft.round < lineage->heard_round) {
+    if (request->raft.term == lineage->received_term && request->raft.round < lineage->received_round) {
         return; /* A newer request has overtaken this one. */
     }
-    lineage->heard_term = request->raft.term;
-    lineage->heard_round = request->raft.round;
+    lineage->received_term = request->raft.term;
+    lineage->received_round = request->raft.round;
     const uint64_t last = find_leader_lineage(node, request);
     /* Under a suspended leader, a new node would replay the whole log, and then lead. */
     const bool is_new = node->applier.applied.index == 0 && lineage->last_command == 0;

@@ -35,8 +35,8 @@ struct lineage {
     uint64_t offered;                /* The lineage of the leader of `offered_term`. */
     raft_term offered_term;
     raft_index offered_floor;      /* That leader's replay floor. */
-    raft_term heard_term;          /* The term of the newest request with an offer. */
-    raft_round heard_round;        /* The round of that request. */
+    raft_term received_term;       /* The term of the newest request with an offer. */
+    raft_round received_round;     /* The round of that request. */
     raft_round suspended_round;    /* The first round since this node was last suspended as the leader. */
     raft_term undecided_term;      /* The last term whose leader was suspended. */
     uint64_t undecided_ms;         /* The time since which all leaders were suspended; 0 if the last one was not. */

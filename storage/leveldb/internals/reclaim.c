@@ -153,7 +153,7 @@ static uint64_t count_lookups(const struct table_list *list, uint64_t position) 
 
 /* Gets a key just after `position`, `count` times. No record has it, so LevelDB reads every table that spans it. Returns
  * false if a table cannot be read. */
-static bool look_up_gap(const struct database *database, uint64_t position, uint64_t count) {
+static bool probe_gap(const struct database *database, uint64_t position, uint64_t count) {
     struct record_key entry = table_key_at(position);
     char key[sizeof entry.bytes + 1] = {0};
     memcpy(key, entry.bytes, entry.size);
@@ -209,7 +209,7 @@ static bool merge_tables(struct reclaim *reclaim) {
         if (!table_list_find_overlap(&reclaim->list, &position)) {
             return true;
         }
-        bool ok = look_up_gap(reclaim->database, position, polls == 0 ? count_lookups(&reclaim->list, position) : 1);
+        bool ok = probe_gap(reclaim->database, position, polls == 0 ? count_lookups(&reclaim->list, position) : 1);
         if (!ok || (polls > 0 && polls % POLLS_PER_PROBE == 0 && !delete_bounds(reclaim))) {
             return false;
         }

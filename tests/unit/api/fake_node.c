@@ -140,7 +140,7 @@ static void end(struct node *node, struct fake_call *call) {
         struct json_writer writer = {0};
         bool asks = call->kind != FAKE_QUERY || call->sizes[0] > 0;
         struct json_span result = asks ? run_machine(node, call, 0, &writer) : (struct json_span){0};
-        struct node_query_answer answer = {node->problem, node->status.applied_index, 7, result};
+        struct node_query_response answer = {node->problem, node->status.applied_index, 7, result};
         call->query_done(call->context, &answer);
         json_writer_discard(&writer);
     } else if (call->kind == FAKE_LOG) {
@@ -284,7 +284,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *proposal, s
     return call->ticket;
 }
 
-bool node_has_room(const struct node *node, uint64_t bytes) {
+bool node_has_capacity(const struct node *node, uint64_t bytes) {
     return !node->full && (node->free_bytes == 0 || bytes <= node->free_bytes);
 }
 

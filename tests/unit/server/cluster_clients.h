@@ -123,7 +123,7 @@ static inline struct client *cluster_propose_as(struct cluster *cluster, size_t 
 
 /* -- Queries -- */
 
-static inline void client_queried(void *context, const struct node_query_answer *answer) {
+static inline void client_queried(void *context, const struct node_query_response *answer) {
     struct client *client = context;
     client_answered(client, 1);
     client->problem = answer->problem;

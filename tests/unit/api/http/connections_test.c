@@ -577,7 +577,7 @@ START_TEST(unread_request_postpones_an_eviction_only_while_the_account_can_affor
     send_unseen(clients[0]);
     struct connections *connections = http_connections(harness->api->http);
     harness->api->options.limits.connections_max = 1;
-    connections_make_room(connections, -1);
+    connections_evict_excess(connections, -1);
     ck_assert_uint_eq(capacity_used(connections), 2);
     harness->api->account.size = harness->api->account.buffers;
     connections_evict_postponed(connections);

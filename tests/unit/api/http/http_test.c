@@ -93,7 +93,7 @@ START_TEST(only_the_response_to_a_write_is_cached) {
     struct reply reply = client_read(harness, client);
     reply_free(&reply);
     const struct connection *connection = http_connections(harness->api->http)->slots[0];
-    ck_assert((connection->kept_answer.entry != NULL) == (_i == 0));
+    ck_assert((connection->cached_response.entry != NULL) == (_i == 0));
     ck_assert((connection->last_response != NULL) == (_i == 1));
     close(client);
     harness_end(harness);

@@ -133,9 +133,9 @@ START_TEST(read_index_of_another_history_serves_no_query) {
     cluster_settle(cluster);
     const struct message_answer response = {
         .kind = MESSAGE_READ_INDEX, .term = scene.last.term + 1, .read_index = scene.last.index};
-    ck_assert_uint_eq(node->reads->ask_count, 1);
-    node->reads->asks[node->reads->ask_count++] = node->reads->asks[0]; /* For the real response. */
-    reads_on_response(node, node->reads->asks[0].question, &response);
+    ck_assert_uint_eq(node->reads->request_count, 1);
+    node->reads->requests[node->reads->request_count++] = node->reads->requests[0]; /* For the real response. */
+    reads_on_response(node, node->reads->requests[0].question, &response);
     cluster_settle(cluster);
     ck_assert_uint_eq(query->answers, 0);
     cluster->held[scene.follower][scene.leader] = false;

@@ -143,7 +143,7 @@ START_TEST(bundle_advises_no_recovery_while_another_node_leads) {
     add_voter_like(2);
     checkup->leaderless_ms = CHECKUP_LOST_MS;
     says(find_with_bundle("no_leader")->command, "raftd-node recover");
-    checkup->nodes[1].said_leader = 2;
+    checkup->nodes[1].reported_leader = 2;
     checkup->reach[1][0] = CHECKUP_NOT_REACHED;
     assert_begins(find_with_bundle("no_leader")->command, "repair that link");
 }
@@ -191,7 +191,7 @@ START_TEST(bundle_gives_the_data_of_another_cluster_up_only_if_it_is_not_in_use)
     lose_contact(2);
     assert_begins(find_with_bundle("other_cluster")->command,
                   "if that data is old, on the machine of node 2: raftd-node join");
-    checkup->nodes[1].said_leader = 2;
+    checkup->nodes[1].reported_leader = 2;
     says(find_with_bundle("other_cluster")->command, "decide which one is in use before you give up any data");
 }
 END_TEST

@@ -9,9 +9,9 @@ static unsigned find_facts(raft_node_id id) {
 }
 
 START_TEST(healthy_member_is_heard_and_replaceable) {
-    checkup->nodes[1].said_leader = 1;
-    ck_assert_uint_eq(find_facts(1), SELF | HEARD | REPLACEABLE);
-    ck_assert_uint_eq(find_facts(2), HEARD | REPLACEABLE);
+    checkup->nodes[1].reported_leader = 1;
+    ck_assert_uint_eq(find_facts(1), SELF | IN_CONTACT | REPLACEABLE);
+    ck_assert_uint_eq(find_facts(2), IN_CONTACT | REPLACEABLE);
 }
 END_TEST
 
@@ -28,7 +28,7 @@ START_TEST(one_voter_in_another_cluster_leaves_the_majority) {
     move_to_another_cluster(2);
     lose_contact(2);
     ck_assert_uint_eq(find_facts(2), ELSEWHERE | REPLACEABLE);
-    checkup->nodes[1].said_leader = 2;
+    checkup->nodes[1].reported_leader = 2;
     ck_assert_uint_eq(find_facts(2), ELSEWHERE | LEADS_ELSEWHERE | REPLACEABLE);
 }
 END_TEST

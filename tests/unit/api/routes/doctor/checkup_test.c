@@ -325,7 +325,7 @@ END_TEST
 
 static void take_told_events(const char *text) {
     cJSON *told = response_json_parse(text, strlen(text));
-    checkup_take_told_events(checkup, told);
+    checkup_take_peer_events(checkup, told);
     cJSON_Delete(told);
 }
 
@@ -469,7 +469,7 @@ START_TEST(two_clusters_that_both_serve_are_told_and_neither_is_given_up) {
     given_a_healthy_cluster(); /* Node 3 was recovered; the others are alive after all. */
     strcpy(checkup->nodes[2].cluster_id, "ffffffffffffffffffffffffffffffff");
     strcpy(checkup->nodes[2].role, "leader");
-    checkup->nodes[2].said_leader = 3;
+    checkup->nodes[2].reported_leader = 3;
     checkup->peers[1][1].last_contact_ms = 42000;
     const struct checkup_finding *finding = found("other_cluster", CHECKUP_PROBLEM, 3);
     says(finding->problem, "two clusters are serving");
@@ -1185,7 +1185,7 @@ START_TEST(a_status_is_read) {
     ck_assert_str_eq(node->said_incarnation, "abc");
     ck_assert_str_eq(node->version, "2.0?[31m");
     ck_assert_str_eq(node->waits_for, "node 3: connection refused; http://b:1: time-out");
-    ck_assert_uint_eq(node->said_leader, 3);
+    ck_assert_uint_eq(node->reported_leader, 3);
     ck_assert_uint_eq(node->term, 8);
     ck_assert_uint_eq(node->last_index, 41);
     ck_assert_uint_eq(node->storage_bytes, 5);
@@ -1303,7 +1303,7 @@ END_TEST
 START_TEST(leader_that_cannot_call_this_node_is_named) {
     given_a_healthy_cluster();
     checkup->leader = 0;
-    checkup->nodes[1].said_leader = 2;
+    checkup->nodes[1].reported_leader = 2;
     checkup->reach[1][0] = CHECKUP_NOT_REACHED;
     judge();
     says(findings->list[0].problem, "node 2 leads, but cannot call node 1");

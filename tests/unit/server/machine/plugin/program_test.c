@@ -38,7 +38,7 @@ static struct program *started(const char *lines) {
 
 static bool ask(struct program *program, const char *text, struct json_span *out_answer) {
     const struct json_span pieces[] = {{text, 1}, {text + 1, strlen(text) - 1}};
-    return program_ask(program, pieces, 2, DEADLINE_MS, out_answer, &message);
+    return program_call(program, pieces, 2, DEADLINE_MS, out_answer, &message);
 }
 
 static void answered(struct program *program, const char *text) {
@@ -213,7 +213,7 @@ START_TEST(an_answer_has_its_time_however_it_comes) {
     struct program *program = started(slow[_i]);
     const struct json_span piece = {"{}", 2};
     struct json_span answer;
-    ck_assert(!program_ask(program, &piece, 1, 150, &answer, &message));
+    ck_assert(!program_call(program, &piece, 1, 150, &answer, &message));
     ck_assert_str_eq(message.text, "has not answered within 150 ms");
     program_end(program);
 }

@@ -435,9 +435,9 @@ START_TEST(large_commands_wait_at_a_follower_while_the_leader_is_slow) {
         cluster_propose_with(now.cluster, now.follower, command, 60000, true);
     }
     cluster_run(now.cluster, PROPOSALS_SLOW_MS / 2);
-    ck_assert(node_has_room(follower, 1));
+    ck_assert(node_has_capacity(follower, 1));
     cluster_run(now.cluster, PROPOSALS_SLOW_MS);
-    ck_assert(!node_has_room(follower, 1));
+    ck_assert(!node_has_capacity(follower, 1));
     cluster_destroy(now.cluster);
 }
 END_TEST

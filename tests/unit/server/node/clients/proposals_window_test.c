@@ -34,12 +34,12 @@ static void set_waiting(struct node *node, size_t commands, uint64_t bytes) {
 
 static void check_window(struct node *node, size_t commands) {
     set_waiting(node, commands - 1, 1);
-    ck_assert(proposals_has_room(node, 1, 1));
+    ck_assert(proposals_has_capacity(node, 1, 1));
     set_waiting(node, commands, 1);
-    ck_assert(!proposals_has_room(node, 1, 1));
+    ck_assert(!proposals_has_capacity(node, 1, 1));
     set_waiting(node, 1, node->options.limits.queued_bytes_max - 1);
-    ck_assert(proposals_has_room(node, 1, 1));
-    ck_assert(!proposals_has_room(node, 1, 2));
+    ck_assert(proposals_has_capacity(node, 1, 1));
+    ck_assert(!proposals_has_capacity(node, 1, 2));
 }
 
 START_TEST(to_begin_with_all_commands_may_wait) {
@@ -51,13 +51,13 @@ END_TEST
 
 START_TEST(who_comes_alone_or_beside_little_finds_room_whatever_the_limits) {
     struct node *node = make_node(COMMANDS, BYTES);
-    ck_assert(proposals_has_room(node, COMMANDS + 1, (uint64_t)BYTES + 1));
+    ck_assert(proposals_has_capacity(node, COMMANDS + 1, (uint64_t)BYTES + 1));
     set_waiting(node, proposals_piece_commands(node), proposals_piece_bytes(node));
-    ck_assert(proposals_has_room(node, COMMANDS + 1, (uint64_t)BYTES + 1));
+    ck_assert(proposals_has_capacity(node, COMMANDS + 1, (uint64_t)BYTES + 1));
     set_waiting(node, proposals_piece_commands(node) + 1, 1);
-    ck_assert(!proposals_has_room(node, COMMANDS, 1));
+    ck_assert(!proposals_has_capacity(node, COMMANDS, 1));
     set_waiting(node, 1, proposals_piece_bytes(node) + 1);
-    ck_assert(!proposals_has_room(node, 1, BYTES));
+    ck_assert(!proposals_has_capacity(node, 1, BYTES));
     free(node);
 }
 END_TEST
@@ -66,8 +66,8 @@ START_TEST(of_a_long_request_newcomers_wait_for_one_piece) {
     struct node *node = make_node(COMMANDS, BYTES);
     struct proposal import = {.count = COMMANDS, .bytes = BYTES / 2};
     proposals_count_in(node, &import);
-    ck_assert(proposals_has_room(node, 1, BYTES / 2 - proposals_piece_bytes(node)));
-    ck_assert(!proposals_has_room(node, COMMANDS, MIB));
+    ck_assert(proposals_has_capacity(node, 1, BYTES / 2 - proposals_piece_bytes(node)));
+    ck_assert(!proposals_has_capacity(node, COMMANDS, MIB));
     proposals_count_out(node, &import);
     ck_assert_uint_eq(node->proposals->commands_ahead + node->proposals->bytes_ahead, 0);
     free(node);
@@ -141,12 +141,12 @@ START_TEST(a_slow_node_makes_large_commands_wait_but_rejects_none_within_its_lim
     node->proposals->appended.head = &oldest;
     learn(node, PROPOSALS_SLOW_MS + 1, 1, PROBLEM_NONE);
     set_waiting(node, 255, 255 * (uint64_t)PUT_BYTES);
-    ck_assert(node_has_room(node, PUT_BYTES));
+    ck_assert(node_has_capacity(node, PUT_BYTES));
     node->now_ms += PROPOSALS_SLOW_MS + 1;
-    ck_assert(!node_has_room(node, PUT_BYTES));
-    ck_assert(proposals_has_room(node, 1, PUT_BYTES));
+    ck_assert(!node_has_capacity(node, PUT_BYTES));
+    ck_assert(proposals_has_capacity(node, 1, PUT_BYTES));
     set_waiting(node, 1, FEW_BYTES - PUT_BYTES);
-    ck_assert(node_has_room(node, PUT_BYTES));
+    ck_assert(node_has_capacity(node, PUT_BYTES));
     free(node);
 }
 END_TEST

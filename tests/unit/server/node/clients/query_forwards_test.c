@@ -183,7 +183,7 @@ END_TEST
 
 static struct account_client *reader;
 
-static void on_large_result(void *context, const struct node_query_answer *response) {
+static void on_large_result(void *context, const struct node_query_response *response) {
     if (node_postpone_query(cluster_node(cluster, follower), reader, MACHINE_RESULT_BYTES_MAX) == 0) {
         client_queried(context, response);
     }

@@ -207,7 +207,7 @@ START_TEST(reads_of_one_turn_share_a_question_and_few_questions_are_out) {
         }
     }
     ck_assert_uint_eq(network_count(now.cluster, now.follower, now.leader, MESSAGE_READ_INDEX, PACKET_SENT),
-                      READS_ASKS_MAX);
+                      READS_REQUESTS_MAX);
     now.cluster->held[now.follower][now.leader] = false;
     cluster_settle(now.cluster);
     for (size_t i = 0; i < 30; i++) {
@@ -329,13 +329,13 @@ START_TEST(reads_of_two_kinds_are_two_questions_and_neither_takes_the_others_pla
         }
     }
     ck_assert_uint_eq(network_count(now.cluster, now.follower, now.leader, MESSAGE_READ_INDEX, PACKET_SENT),
-                      2 * READS_ASKS_MAX);
+                      2 * READS_REQUESTS_MAX);
     now.cluster->held[now.follower][now.leader] = false;
     cluster_settle(now.cluster);
     for (size_t i = 0; i < 12; i++) {
         assert_result(clients[i], "{\"found\":true,\"value\":1}");
     }
-    ck_assert_uint_eq(cluster_node(now.cluster, now.follower)->reads->ask_count, 0);
+    ck_assert_uint_eq(cluster_node(now.cluster, now.follower)->reads->request_count, 0);
     cluster_destroy(now.cluster);
 }
 END_TEST
