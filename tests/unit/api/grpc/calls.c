@@ -209,10 +209,12 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
     if (frame->hd.type == NGHTTP2_GOAWAY) {
         caller->got_goaway = true;
         caller->goaway_id = frame->goaway.last_stream_id;
+        caller->goaway_error = frame->goaway.error_code;
         copy_text(caller->goaway_text, sizeof caller->goaway_text, frame->goaway.opaque_data,
                   frame->goaway.opaque_data_len);
     }
     caller->got_settings = caller->got_settings || frame->hd.type == NGHTTP2_SETTINGS;
+    caller->resets += frame->hd.type == NGHTTP2_RST_STREAM ? 1 : 0;
     caller->pings += frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 ? 1 : 0;
     return 0;
 }
@@ -328,6 +330,13 @@ void caller_close(struct caller *caller) {
     }
     close(caller->client);
     free(caller);
+}
+
+void caller_send_unseen(struct caller *caller) {
+    const uint8_t *bytes;
+    for (ssize_t size; (size = nghttp2_session_mem_send(caller->session, &bytes)) > 0;) {
+        ck_assert_int_eq(send(caller->client, bytes, (size_t)size, 0), size);
+    }
 }
 
 void caller_turn(struct caller *caller) {

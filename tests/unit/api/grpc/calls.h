@@ -39,6 +39,8 @@ struct caller {
     bool got_goaway;          /* The server has sent GOAWAY. */
     char goaway_text[32];     /* The debug data of that GOAWAY. */
     int32_t goaway_id;        /* The last stream that the latest GOAWAY reports as processed. */
+    uint32_t goaway_error;    /* The error code of the latest GOAWAY. */
+    size_t resets;            /* RST_STREAM frames that the server has sent. */
     bool got_settings;        /* The server has sent SETTINGS. */
     bool not_reading;         /* The client reads nothing. */
     size_t pings;             /* PINGs that the server has acknowledged. */
@@ -109,6 +111,8 @@ void caller_until(struct caller *caller, bool (*done)(const struct caller *calle
 /* Waits until the acceptor's thread has handed the connection over. Then runs enough turns for the server to handle all
  * that the client has sent. */
 void caller_settle(struct caller *caller);
+/* Sends pending frames without running the server. They must fit into the socket, which must have no TLS. */
+void caller_send_unseen(struct caller *caller);
 /* Sends pending frames, runs one turn of the server, and receives its output. */
 void caller_turn(struct caller *caller);
 /* Makes a unary call, and checks its status and response message. `response` is NULL if no message is expected. */

@@ -20,6 +20,13 @@ START_TEST(second_token_counts_only_if_it_differs) {
 }
 END_TEST
 
+START_TEST(empty_token_counts_as_a_token) {
+    struct grpc_headers headers = {0};
+    ck_assert(grpc_headers_add(&headers, "token", strlen("token"), "", 0));
+    ck_assert_uint_eq(headers.authorization.count, 1);
+}
+END_TEST
+
 static struct tokens *make_tokens(void) {
     char path[] = "/tmp/raftd-calls-XXXXXX";
     int descriptor = mkstemp(path);
@@ -238,6 +245,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, second_token_counts_only_if_it_differs, 0, 3);
+    tcase_add_test(tcase, empty_token_counts_as_a_token);
     tcase_add_loop_test(tcase, admin_call_needs_a_token_and_is_audited, 0, sizeof credentials / sizeof credentials[0]);
     tcase_add_test(tcase, calls_are_counted_in_http_metrics);
     tcase_add_test(tcase, closing_connection_ends_although_its_client_keeps_sending);

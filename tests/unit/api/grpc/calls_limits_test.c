@@ -267,6 +267,7 @@ START_TEST(pings_between_calls_are_acknowledged_but_a_flood_gets_goaway) {
     }
     caller_until(caller, got_goaway);
     ck_assert_str_eq(caller->goaway_text, "too_many_pings");
+    ck_assert_uint_eq(caller->goaway_error, NGHTTP2_ENHANCE_YOUR_CALM);
     check_limit_hits(caller->harness, LIMIT_PINGS, 1);
     stop_server(caller);
 }
@@ -331,16 +332,18 @@ START_TEST(flood_of_cancelled_calls_drains_the_connection) {
     for (size_t count = 0; count < GRPC_CANCELLED_MAX; count += BATCH) {
         cancel_batch(caller, "/test.Echo/Silent", false);
     }
+    const struct call_reply *excess = caller_begin(caller, "/test.Echo/Silent", "a", 1, true, NULL, NULL);
     const struct call_reply *last = caller_begin(caller, "/test.Echo/Silent", "a", 1, true, NULL, NULL);
     caller_settle(caller);
     ck_assert(!caller->got_goaway);
-    /* The write follows the reset that exceeds the limit. */
+    /* The write follows two resets beyond the limit, which count as one hit. */
+    nghttp2_submit_rst_stream(caller->session, NGHTTP2_FLAG_NONE, excess->id, NGHTTP2_CANCEL);
     nghttp2_submit_rst_stream(caller->session, NGHTTP2_FLAG_NONE, last->id, NGHTTP2_CANCEL);
     struct call_reply *write = caller_begin(caller, "/test.Echo/Write", "\"a\"", 3, true, NULL, NULL);
     caller_until(caller, got_final_goaway);
     ck_assert_int_eq(caller->goaway_id, write->id);
     ck_assert_str_eq(caller->goaway_text, "grpc: too many cancelled calls");
-    ck_assert_uint_eq(calls_seen.cancelled, GRPC_CANCELLED_MAX + 1);
+    ck_assert_uint_eq(calls_seen.cancelled, GRPC_CANCELLED_MAX + 2);
     ck_assert_uint_eq(calls_seen.held_count, 1);
     grpc_end(calls_seen.held[0], GRPC_OK, NULL);
     caller_await(caller, write);
@@ -402,14 +405,6 @@ END_TEST
 
 /* -- Connections -- */
 
-/* Sends the client's frames without running the server. */
-static void send_unseen(struct caller *caller) {
-    const uint8_t *bytes;
-    for (ssize_t size; (size = nghttp2_session_mem_send(caller->session, &bytes)) > 0;) {
-        ck_assert_int_eq(send(caller->client, bytes, (size_t)size, 0), size);
-    }
-}
-
 START_TEST(connection_with_an_unread_call_is_not_idle) {
     struct harness *harness = calls_create();
     harness->options.limits.connections_max = 2;
@@ -422,9 +417,9 @@ START_TEST(connection_with_an_unread_call_is_not_idle) {
         harness->now_ms += 1000;
     }
     struct call_reply *reply = caller_begin(callers[0], "/test.Echo/One", "hello", 5, true, NULL, NULL);
-    send_unseen(callers[0]);
+    caller_send_unseen(callers[0]);
     struct caller *third = caller_open(harness);
-    send_unseen(third);
+    caller_send_unseen(third);
     caller_await(callers[0], reply);
     ck_assert_str_eq(reply->status, "0");
     caller_until(callers[1], got_goaway);

@@ -136,6 +136,50 @@ START_TEST(prefer_http2_selects_http_2_if_both_are_offered) {
 }
 END_TEST
 
+static bool selects_http2(struct harness *harness, const char *const *protocols) {
+    struct caller *caller = caller_open_tls(harness, protocols, SIZE_MAX / 2, NULL, NULL);
+    gnutls_datum_t chosen = {0};
+    const bool is_http2 = gnutls_alpn_get_selected_protocol(caller->tls, &chosen) == 0 && chosen.size == strlen("h2");
+    caller_close(caller);
+    return is_http2;
+}
+
+static bool has_rejected_version(void *context) {
+    const struct api *api = context;
+    return api->limit_hits[LIMIT_HTTP_VERSION].count > 0;
+}
+
+static const struct {
+    bool has_etcd_options;
+    enum listener_kind kind;
+    bool switches;
+} ports[] = {{true, LISTENER_CLIENT, true}, {false, LISTENER_CLIENT, false}, {true, LISTENER_PEER, false}};
+
+/* MinIO's gRPC client lists http/1.1 first, and sends the preface of HTTP/2 whichever protocol is selected. */
+START_TEST(client_port_of_etcd_switches_to_http_2_after_a_misplaced_preface) {
+    static const char *const http1_first[] = {"http/1.1", "h2", NULL};
+    static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+    const struct listener listener = {.kind = ports[_i].kind, .host = "127.0.0.1", .tls = true};
+    make_files();
+    struct secured secured = {.tls = open_files(), .harness = calls_create()};
+    struct harness *harness = secured.harness;
+    harness->options.tls = harness->options.peer_tls = secured.tls;
+    harness->options.listeners = &listener;
+    harness->options.listener_count = 1;
+    harness->options.has_etcd_options = ports[_i].has_etcd_options;
+    harness_start(harness);
+    ck_assert(!selects_http2(harness, http1_first));
+
+    struct caller *caller = caller_open_tls(harness, http1_first, SIZE_MAX / 2, NULL, NULL);
+    ck_assert(caller_send(caller, preface, sizeof preface - 1));
+    harness_until(harness, has_rejected_version, harness->api);
+    caller_close(caller);
+    ck_assert_int_eq(selects_http2(harness, http1_first), ports[_i].switches);
+    ck_assert(!selects_http2(harness, http1_offers[0]));
+    stop_server(&secured);
+}
+END_TEST
+
 START_TEST(plaintext_call_is_rejected_if_tls_is_required) {
     struct secured secured;
     start_server(&secured);
@@ -389,6 +433,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, optional_tls_serves_plaintext_and_tls);
     tcase_add_test(tcase, burst_of_handshakes_beyond_the_limit_gets_time_for_its_requests);
     tcase_add_test(tcase, prefer_http2_selects_http_2_if_both_are_offered);
+    tcase_add_loop_test(tcase, client_port_of_etcd_switches_to_http_2_after_a_misplaced_preface, 0,
+                        sizeof ports / sizeof ports[0]);
     tcase_add_test(tcase, plaintext_call_is_rejected_if_tls_is_required);
     tcase_add_test(tcase, incomplete_client_hello_times_out_without_busy_loop);
 }
