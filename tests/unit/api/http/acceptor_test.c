@@ -7,6 +7,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 enum { ACCEPTED_MAX = 80 };
@@ -23,6 +24,7 @@ static struct {
     int taken[ACCEPTED_MAX];
     enum protocol protocols[ACCEPTED_MAX];
     size_t count;
+    size_t limit_hits;
 } fixture;
 
 static bool has_capacity(void *context) {
@@ -39,6 +41,12 @@ static void on_connection(void *context, const struct accepted_connection *accep
     (void)context;
     fixture.taken[fixture.count] = accepted->descriptor;
     fixture.protocols[fixture.count++] = protocol;
+}
+
+static void on_limit(void *context, enum limit limit) {
+    (void)context;
+    (void)limit;
+    fixture.limit_hits++;
 }
 
 static uint64_t get_signature_us(void *context, const struct listener *listener) {
@@ -65,7 +73,8 @@ static void set_up(size_t pending_max) {
                                              .hellos_max = 3,
                                              .has_capacity = has_capacity,
                                              .count_affordable = count_affordable,
-                                             .on_connection = on_connection};
+                                             .on_connection = on_connection,
+                                             .on_limit = on_limit};
     fixture.acceptor = acceptor_open(&options);
     ck_assert_ptr_nonnull(fixture.acceptor);
 }
@@ -98,6 +107,14 @@ static bool is_closed(int client) {
     char byte;
     ssize_t got = recv(client, &byte, 1, MSG_DONTWAIT);
     return got == 0 || (got < 0 && errno != EAGAIN);
+}
+
+/* Closes the client's side, and waits until the server's kernel has acknowledged that. */
+static void half_close(int client) {
+    ck_assert_int_eq(shutdown(client, SHUT_WR), 0);
+    for (int unacknowledged = 1; unacknowledged > 0; poll(NULL, 0, 1)) {
+        ck_assert_int_eq(ioctl(client, TIOCOUTQ, &unacknowledged), 0);
+    }
 }
 
 START_TEST(detected_connection_is_handed_over_unread) {
@@ -156,6 +173,39 @@ START_TEST(pending_connection_is_closed_on_timeout_or_for_a_newer_one) {
         close(clients[i]);
     }
     tear_down();
+}
+END_TEST
+
+START_TEST(half_closed_connection_is_handed_over_only_if_its_protocol_is_known) {
+    set_up(4);
+    const int client = connect_and_send("P");
+    run_acceptor();
+    ck_assert_int_eq(send(client, _i == 0 ? "OST /" : "RI * ", 5, 0), 5);
+    half_close(client);
+    run_acceptor();
+    ck_assert_uint_eq(acceptor_pending_count(fixture.acceptor), 0);
+    ck_assert_uint_eq(fixture.count, _i == 0 ? 1 : 0);
+    close(client);
+    tear_down();
+}
+END_TEST
+
+/* The acceptor takes its backlog at acceptor_close without handling the events of pending connections first. */
+START_TEST(pending_connection_that_has_left_makes_space_without_an_eviction) {
+    set_up(2);
+    int clients[3] = {connect_and_send(""), connect_and_send("")};
+    run_acceptor();
+    half_close(clients[0]);
+    clients[2] = connect_and_send("");
+    while (!acceptor_has_backlog(fixture.acceptor)) {
+        poll(NULL, 0, 1);
+    }
+    tear_down();
+    ck_assert_uint_eq(fixture.count, 2);
+    ck_assert_uint_eq(fixture.limit_hits, 0);
+    for (size_t i = 0; i < 3; i++) {
+        close(clients[i]);
+    }
 }
 END_TEST
 
@@ -341,6 +391,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, connection_is_handed_over_without_nagles_algorithm);
     tcase_add_test(tcase, pending_connection_is_closed_on_timeout_or_for_a_newer_one);
     tcase_add_loop_test(tcase, pending_connection_with_an_unread_request_is_not_closed_for_a_newer_one, 0, 2);
+    tcase_add_loop_test(tcase, half_closed_connection_is_handed_over_only_if_its_protocol_is_known, 0, 2);
+    tcase_add_test(tcase, pending_connection_that_has_left_makes_space_without_an_eviction);
     tcase_add_test(tcase, without_capacity_accepting_pauses);
     tcase_add_test(tcase, reject_new_still_accepts_the_backlog);
     tcase_add_test(tcase, close_hands_over_pending_and_backlogged_connections);
