@@ -143,6 +143,23 @@ START_TEST(a_problem_is_read_as_far_as_it_fits) {
 }
 END_TEST
 
+static const struct {
+    const char *body;
+    bool is_limited;
+} denials[] = {
+    {"{\"reason\":\"limited_to_operations\"}", true},
+    {"{\"reason\":\"another\",\"detail\":\"the token is limited to operations\"}", false},
+    {"{\"reason\":7}", false},
+    {"{\"detail\":\"the token is limited to operations\"}", true},
+};
+
+START_TEST(reason_decides_whether_a_token_is_limited_to_operations) {
+    struct verdict_problem problem;
+    verdict_read_problem(denials[_i].body, strlen(denials[_i].body), &problem);
+    ck_assert_int_eq(problem.is_limited_to_operations, denials[_i].is_limited);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, what_passes_by_itself_is_tried_again_and_nothing_else);
     tcase_add_test(tcase, an_unknown_outcome_is_doubtful_and_tried_again_only_by_what_may_be_repeated);
@@ -151,6 +168,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, what_never_left_did_not_take_effect_and_what_left_without_an_answer_may_have);
     tcase_add_test(tcase, a_done_answer_is_done);
     tcase_add_test(tcase, a_problem_is_read_as_far_as_it_fits);
+    tcase_add_loop_test(tcase, reason_decides_whether_a_token_is_limited_to_operations, 0,
+                        sizeof denials / sizeof denials[0]);
 }
 
 CHECK_MAIN(add_tests)

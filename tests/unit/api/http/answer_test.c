@@ -1,11 +1,14 @@
 #include "api/http/answer.h"
 
 #include "server/base/memory.h"
+#include "server/machine/prefixes.h"
 #include "tests/support/check_main.h"
+#include "tests/unit/api/etcd/gateway.h"
 #include "tests/unit/api/harness.h"
 
 #include <malloc.h>
 #include <string.h>
+#include <unistd.h>
 
 static bool has_raft_fields(const struct reply *reply) {
     return reply_has(reply, "Raft-Cluster", "00112233445566778899aabbccddeeff") && reply_has(reply, "Raft-Node", "1") &&
@@ -187,6 +190,42 @@ START_TEST(unread_response_takes_no_more_than_its_charge) {
 }
 END_TEST
 
+static const struct {
+    bool is_denial;
+    bool are_operations;
+    bool has_reason;
+} limited[] = {{true, true, true}, {true, false, false}, {false, true, false}};
+
+START_TEST(only_a_denial_by_a_list_of_operations_has_a_reason) {
+    const struct prefixes prefixes = {.are_operations = limited[_i].are_operations};
+    const struct request request = {.who.prefixes = &prefixes};
+    const struct problem problem = {.code = PROBLEM_FORBIDDEN, .cause.by_prefix = limited[_i].is_denial};
+    struct json_writer writer = {0};
+    answer_problem_body(&request, &problem, 403, NULL, 0, &writer);
+    struct json_span reason;
+    ck_assert_int_eq(json_member((struct json_span){writer.data, writer.size}, "reason", &reason), limited[_i].has_reason);
+    json_writer_discard(&writer);
+}
+END_TEST
+
+START_TEST(pretty_does_not_carry_over_to_a_rejected_request_on_the_same_connection) {
+    struct harness *harness = gateway_begin();
+    const int client = client_open(harness);
+    client_send_text(harness, client, "GET /v1/members?pretty HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    struct reply reply = client_read(harness, client);
+    ck_assert_ptr_nonnull(strstr(reply.body, "{\n"));
+    reply_free(&reply);
+    client_send_text(harness, client, "POST /v3/kv/range HTTP/1.1\r\nHost: elsewhere\r\n\r\n");
+    reply = client_read(harness, client);
+    ck_assert_uint_ge(reply.status, 400);
+    ck_assert(reply_has(&reply, "Content-Type", "application/json"));
+    ck_assert_ptr_null(strstr(reply.body, "{\n"));
+    reply_free(&reply);
+    close(client);
+    gateway_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_code_that_the_route_cannot_have_is_relayed_all_the_same);
     tcase_add_test(tcase, client_that_reads_nothing_is_dropped_for_a_smaller_one);
@@ -197,6 +236,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_largest_numbers_are_written_whole);
     tcase_add_test(tcase, a_detail_that_is_not_utf_8_is_still_json);
     tcase_add_test(tcase, unread_response_takes_no_more_than_its_charge);
+    tcase_add_loop_test(tcase, only_a_denial_by_a_list_of_operations_has_a_reason, 0, sizeof limited / sizeof limited[0]);
+    tcase_add_test(tcase, pretty_does_not_carry_over_to_a_rejected_request_on_the_same_connection);
 }
 
 CHECK_MAIN(add_tests)

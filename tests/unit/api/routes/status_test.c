@@ -193,6 +193,24 @@ START_TEST(a_node_that_waits_says_for_whom) {
 }
 END_TEST
 
+START_TEST(node_under_helm_reports_its_release) {
+    static const char *const variables[][2] = {
+        {"MANAGED_BY", "helm"}, {"HELM_RELEASE", "shop"}, {"POD_NAMESPACE", "prod"}, {"HOSTNAME", "shop-raftd-0"}};
+    struct harness *harness = harness_begin();
+    for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++) {
+        setenv(variables[i][0], variables[i][1], 1);
+    }
+    struct reply reply = get(harness, "/v1/status");
+    for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++) {
+        unsetenv(variables[i][0]);
+    }
+    ck_assert_ptr_nonnull(
+        strstr(reply.body, "\"helm\":{\"release\":\"shop\",\"namespace\":\"prod\",\"stateful_set\":\"shop-raftd\"}"));
+    reply_free(&reply);
+    harness_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_follower_tells_all_there_is_to_tell);
     tcase_add_test(tcase, the_terms_of_the_log_and_what_waits_are_told);
@@ -203,6 +221,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, limited_principal_sees_no_machine_error);
     tcase_add_test(tcase, a_leader_tells_of_its_peers);
     tcase_add_test(tcase, a_node_that_waits_says_for_whom);
+    tcase_add_test(tcase, node_under_helm_reports_its_release);
 }
 
 CHECK_MAIN(add_tests)
