@@ -221,6 +221,19 @@ START_TEST(numbers_have_bounds) {
 }
 END_TEST
 
+START_TEST(only_doctor_falls_back_to_the_token_of_raftd) {
+    ck_assert_int_eq(read_line(WORDS("doctor"), WORDS("RAFTD_TOKEN=node", "RAFTCTL_TOKEN=own")), OPTIONS_RUN);
+    ck_assert_pstr_eq(options.token, "own");
+    ck_assert_int_eq(read_line(WORDS("doctor"), WORDS("RAFTD_TOKEN=node", "RAFTD_TOKEN_FILE=/dev/null")), OPTIONS_RUN);
+    ck_assert_pstr_eq(options.token, "node");
+    ck_assert_ptr_null(options.token_file);
+    ck_assert_int_eq(read_line(WORDS("doctor"), WORDS("RAFTD_TOKEN_FILE=/dev/null")), OPTIONS_RUN);
+    ck_assert_pstr_eq(options.token_file, "/dev/null");
+    ck_assert_int_eq(read_line(WORDS("status"), WORDS("RAFTD_TOKEN=node")), OPTIONS_RUN);
+    ck_assert_ptr_null(options.token);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_has_arguments_and_options_on_either_side);
     tcase_add_test(tcase, values_are_read_as_people_and_templates_write_them);
@@ -236,6 +249,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_environment_is_asked_for_what_all_commands_know);
     tcase_add_test(tcase, help_is_of_a_command_or_of_all);
     tcase_add_test(tcase, numbers_have_bounds);
+    tcase_add_test(tcase, only_doctor_falls_back_to_the_token_of_raftd);
 }
 
 CHECK_MAIN(add_tests)
