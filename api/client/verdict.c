@@ -12,7 +12,7 @@ static void copy_string(struct json_span object, const char *name, char *out, si
 static bool is_limited_to_operations(struct json_span object, const char *detail) {
     struct json_span reason;
     if (json_member(object, "reason", &reason)) {
-        return json_type(reason) == JSON_STRING && json_string_is(reason, "limited_to_operations");
+        return json_string_is(reason, "limited_to_operations");
     }
     return strstr(detail, "the token is limited to operations") == detail; /* A node of 0.9.0 has only this text. */
 }
