@@ -179,7 +179,7 @@ static bool is_fresh(const struct connection *connection) {
 
 static size_t count_bytes(const struct connection *connection) {
     int count = 0;
-    return ioctl(connection->descriptor, FIONREAD, &count) == 0 && count > 0 ? (size_t)count : 0;
+    return ioctl(connection->descriptor, FIONREAD, &count) == 0 ? (size_t)count : 0;
 }
 
 static bool has_bytes(const struct connection *connection) {
