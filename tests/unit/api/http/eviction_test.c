@@ -159,7 +159,7 @@ START_TEST(idle_connection_is_spared_only_for_an_unread_request_or_a_burst) {
     if (victims[_i].event != NULL) {
         victims[_i].event();
     }
-    connections_make_room(fixture.connections, -1);
+    connections_evict_excess(fixture.connections, -1);
     ck_assert_int_eq(socket_pair_is_closed(fixture.clients[0]), victims[_i].is_closed);
     ck_assert(!socket_pair_is_closed(fixture.clients[1]));
 }
@@ -170,7 +170,7 @@ static void postpone_eviction(void) {
     add_new_client();
     lower_limit();
     send_request();
-    connections_make_room(fixture.connections, -1);
+    connections_evict_excess(fixture.connections, -1);
     connections_evict_postponed(fixture.connections);
     ck_assert(!socket_pair_is_closed(fixture.clients[0]));
 }
@@ -179,7 +179,7 @@ START_TEST(client_that_keeps_sending_cannot_suspend_the_limit) {
     enum { ARRIVALS = 10000 };
     postpone_eviction();
     for (int i = 0; i < ARRIVALS; i++) {
-        connections_make_room(fixture.connections, -1);
+        connections_evict_excess(fixture.connections, -1);
     }
     ck_assert(socket_pair_is_closed(fixture.clients[0]));
 }
@@ -201,10 +201,10 @@ START_TEST(burst_of_waiting_requests_is_spared_only_while_memory_lasts) {
     }
     lower_limit();
     begin_burst();
-    connections_make_room(fixture.connections, -1);
+    connections_evict_excess(fixture.connections, -1);
     ck_assert(!socket_pair_is_closed(fixture.clients[0]));
     use_up_memory();
-    connections_make_room(fixture.connections, -1);
+    connections_evict_excess(fixture.connections, -1);
     ck_assert(socket_pair_is_closed(fixture.clients[0]));
 }
 END_TEST
