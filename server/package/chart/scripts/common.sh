@@ -4,6 +4,11 @@ set -euo pipefail
 shopt -s inherit_errexit
 trap 'exit 143' TERM # Process 1 ignores a signal for which it has no handler.
 
+# Saves the user's variables with lower-case names, such as `token`, which the scripts may overwrite.
+for CHART_VARIABLE in $(compgen -e -X '![[:lower:]]*'); do
+    declare "CHART_USER_$CHART_VARIABLE=${!CHART_VARIABLE}"
+done
+
 service_url=$CLUSTER_SCHEME://$CLUSTER_NAME.$POD_NAMESPACE.svc:8001
 admin_token_file=/etc/raftd/client/admin-token
 authority_file=/etc/raftd/client/ca.crt
@@ -32,12 +37,13 @@ listen_address() {
     fi
 }
 
-# Gives their names back to the user's variables that are named like the chart's. Call it last before raftd starts.
-export_user_variables() {
-    local variable
-    for variable in "${!CHART_USER_@}"; do
-        export "${variable#CHART_USER_}=${!variable}"
+# Replaces the shell with raftd. First restores the user's variables that are named like the chart's.
+exec_raftd() { # ARGUMENT...
+    for CHART_VARIABLE in "${!CHART_USER_@}"; do
+        unset -v "${CHART_VARIABLE#CHART_USER_}" # Bash does not export an array.
+        export "${CHART_VARIABLE#CHART_USER_}=${!CHART_VARIABLE}"
     done
+    exec raftd "$@"
 }
 
 read_admin_token() {
@@ -62,8 +68,10 @@ from_state() { # KEY
     jq -r --arg key "$1" '.[$key] // empty' <<<"$state"
 }
 
+# `--reuse-values` rounds a long number, so an ID counts as used in that form, too.
 is_restore_requested() {
-    [ -n "$RESTORE_ID" ] && jq -e --arg id "$RESTORE_ID" 'any(.restores[]?; . == $id) | not' <<<"$state" >/dev/null
+    [ -n "$RESTORE_ID" ] && jq -e --arg id "$RESTORE_ID" '
+        any(.restores[]? | ., (select(test("^[0-9]{16,}$")) | tonumber + 0 | tostring); . == $id) | not' <<<"$state" >/dev/null
 }
 
 # Prints the name of a built-in state machine, or "own". The command of a program may change, and a node checks its name by itself.

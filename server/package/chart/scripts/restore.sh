@@ -51,7 +51,7 @@ serve_backup() {
     options=(--restore "/backups/$file" --data-dir /var/lib/raftd/data --listen "$(listen_address)" --advertise "$(node_url 1)")
     [ "$CLUSTER_SCHEME" = http ] || options+=(--tls-cert /etc/raftd/tls/tls.crt --tls-key /etc/raftd/tls/tls.key)
     echo "admin $(derive_restore_token)" >/tmp/tokens
-    (export_user_variables && exec raftd "${options[@]}" --token-file /tmp/tokens) >/tmp/node.log 2>&1 &
+    exec_raftd "${options[@]}" --token-file /tmp/tokens >/tmp/node.log 2>&1 &
     node=$!
     until token=$(derive_restore_token) call --connect-to ::127.0.0.1: "$(node_url 1)/readyz" >/dev/null 2>&1; do
         kill -0 $node 2>/dev/null || fail "Not restored: $file cannot be loaded: $(tail /tmp/node.log)"

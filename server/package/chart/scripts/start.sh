@@ -83,5 +83,4 @@ restore:* | create:*) options=(--cluster "$(list_founders)") ;;
 *) options=(--join "$service_url" --replace) ;;
 esac
 options+=(--id "$id" --listen "$(listen_address)" --advertise "$(node_url $id)")
-export_user_variables
-exec raftd "${options[@]}"
+exec_raftd "${options[@]}"

@@ -12,7 +12,7 @@
 
 {{/*
 Prints the user's `env`. A variable whose name is in `reserved` gets a prefix, also in later references to it.
-The scripts remove the prefix for raftd (export_user_variables).
+The scripts remove the prefix for raftd (exec_raftd).
 */}}
 {{- define "raftd.userEnv" -}}
 {{- $renamed := list }}
