@@ -7,7 +7,7 @@ import re
 import subprocess
 
 from kubectl import run, wait_until
-from release import UNWRITABLE_PATH, ReleaseTest, extract_first_chart
+from release import BASE_VALUES, CHART, UNWRITABLE_PATH, ReleaseTest, extract_first_chart, is_helm_3, set_values
 
 PODS = ["raftd-0", "raftd-1", "raftd-2"]
 
@@ -94,9 +94,20 @@ class UpgradeTest(ReleaseTest):
         self.kubectl("delete", "pod", "raftd-0")
         self.wait_for_log("raftd-0", "--audit-log")
         [command] = re.findall(r"(?m)^  (helm .*)$", self.kubectl("logs", "job/raftd-reconcile"))
-        run("bash", "-ec", command)
+        run("bash", "-ec", command.replace('"', r'\"'))  # As Helm prints it.
         self.assertEqual(self.list_replaced(runs), ["raftd-0", "raftd-2"])
         self.assertEqual(writer.find_lost(self.client()), [])
+
+    def test_a_rollback_with_the_patches_of_helm_3_undoes_two_failed_upgrades(self):
+        options = [] if is_helm_3() else ["--server-side=false"]
+        self.helm("install", "raftd", CHART, "--timeout", "10m", *set_values(BASE_VALUES), *options)
+        runs = self.list_runs()
+        self.assert_upgrade_stalls([UNWRITABLE_PATH], "waiting for raftd-2, which is down")
+        # A rollback removes only what the newest revision has, and this one lacks the path.
+        self.assert_fails(self.upgrade_arguments("env.RAFTD_HEARTBEAT=soon"), "nothing was changed")
+        self.follow_guide("--cascade=orphan")
+        self.follow_guide("helm rollback")
+        self.assertEqual(self.list_replaced(runs), ["raftd-2"])
 
     def test_a_pod_that_cannot_start_gets_its_fix(self):
         self.install()

@@ -22,6 +22,10 @@ def set_values(values):
     return [argument for value in values for argument in ("--set", value)]
 
 
+def is_helm_3():
+    return run("helm", "version", "--short").startswith("v3.")
+
+
 def extract_first_chart(directory):
     """Returns the folder of the chart of 1.0.0. Skips the test in a clone without that commit."""
     archive = subprocess.run(["git", "-C", ROOT, "archive", FIRST_RELEASE, "server/package/chart", "api/prometheus"],

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from kubectl import run
-from release import CHART, extract_first_chart, set_values
+from release import CHART, extract_first_chart, is_helm_3, set_values
 from render_test import EVERYTHING, read
 
 # Python has no parser of YAML, so a second chart turns the objects into JSON.
@@ -37,10 +37,6 @@ def list_containers(pod):
 
 def list_variables(pod):
     return [(variable["name"], variable.get("value")) for variable in pod["spec"]["containers"][0]["env"]]
-
-
-def is_helm_3():
-    return run("helm", "version", "--short").startswith("v3.")
 
 
 def nest(path, value):

@@ -124,7 +124,7 @@ restart_all_pods() {
     done
 }
 
-# Helm prints this log when it gives up. A pod that is merely slow looks the same, so the Job keeps waiting.
+# Helm prints this log when it gives up, and escapes double quotes in it. A pod that is merely slow looks the same, so the Job keeps waiting.
 warn_of_bad_template() {
     local id helm="helm -n $POD_NAMESPACE"
     [[ ${is_outdated[*]} != *yes* || -n $(from_state action) ]] || has_new_template=yes
@@ -134,8 +134,11 @@ warn_of_bad_template() {
         elif [[ -n $has_new_template && -z $has_warned ]] && ((SECONDS - ${waiting_since[id]:-0} > 60)); then
             has_warned=yes
             echo "$(pod_name "$id") has not become ready within a minute. If the new values or the new image are the cause, the cluster is exposed:
-each pod that is deleted or evicted gets them too, until no majority is left. Correct them now, or roll back:
-  $helm rollback $RELEASE_NAME \$($helm history $RELEASE_NAME | awk '\$7 == \"deployed\" { print \$1 }') --timeout 30m"
+each pod that is deleted or evicted gets them too, until no majority is left. Correct them now, or roll back.
+If Helm 3 has installed the release, first run this, which keeps the pods:
+  kubectl -n $POD_NAMESPACE delete statefulset $CLUSTER_NAME --cascade=orphan
+To roll back:
+  $helm rollback $RELEASE_NAME \$($helm history $RELEASE_NAME | awk '\$7 ~ /deployed/ { print \$1 }') --timeout 30m"
         fi
     done
 }
