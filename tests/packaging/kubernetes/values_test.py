@@ -1,7 +1,10 @@
 """Renders the Helm chart with files of values, and checks what arrives in its objects. Needs helm in PATH."""
 
+import copy
+import functools
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -64,7 +67,10 @@ class ValuesTest(unittest.TestCase):
     def render(self, *arguments, **options):
         done = self.template(*arguments, **options)
         self.assertEqual(done.returncode, 0, done.stderr)
-        converter = self.write_chart("converter", {"manifest": done.stdout, "templates/objects.yaml": TO_JSON})
+        return self.parse(done.stdout)
+
+    def parse(self, documents):
+        converter = self.write_chart("converter", {"manifest": documents, "templates/objects.yaml": TO_JSON})
         return [found for found in json.loads(run("helm", "template", converter).split("objects: ", 1)[1]) if found]
 
     def render_everything(self, values, chart=CHART):
@@ -109,6 +115,24 @@ class ValuesTest(unittest.TestCase):
                     self.assertIn(f"the heading {heading} has no entries", done.stderr)
                     self.assertNotIn(heading, OPTIONAL_HEADINGS)
         self.assertIn("the heading backup.persistence", self.template({"backup": {"enabled": True, "persistence": None}}).stderr)
+
+    def test_a_heading_without_entries_can_be_reused(self):
+        """--reuse-values takes the merged values as the defaults. They lack the heading, so Helm keeps its null."""
+        reused = os.path.join(self.directory, "reused")
+        shutil.copytree(CHART, reused)
+        [defaults] = self.parse(read(CHART, "values.yaml"))
+        for heading in OPTIONAL_HEADINGS:
+            with self.subTest(heading):
+                merged = copy.deepcopy(defaults)
+                *parents, key = heading.split(".")
+                del functools.reduce(dict.get, parents, merged)[key]
+                pathlib.Path(reused, "values.yaml").write_text(json.dumps(merged), encoding="utf-8")
+                done = self.template(nest(heading, None), chart=reused)
+                self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_null_removes_a_default_limit_of_the_jobs(self):
+        check = list_pods(self.render({"jobs": {"resources": {"limits": {"memory": None, "cpu": 1}}}}))["shop-raftd-check"]
+        self.assertEqual(check["spec"]["containers"][0]["resources"]["limits"], {"cpu": 1})
 
     def test_a_digest_pins_the_image_of_all_pods(self):
         digest = "sha256:" + "0123456789abcdef" * 4

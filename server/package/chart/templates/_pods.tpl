@@ -51,8 +51,12 @@ affinity: {{ toJson . }}
 {{- define "raftd.jobResources" -}}
 {{- $resources := (.Values.jobs).resources | default dict -}}
 resources:
-  requests: {{ mergeOverwrite (dict "cpu" "50m" "memory" "32Mi") ($resources.requests | default dict) | toJson }}
-  limits: {{ mergeOverwrite (dict "memory" "256Mi") ($resources.limits | default dict) | toJson }}
+{{- range $kind, $amounts := dict "requests" (dict "cpu" "50m" "memory" "32Mi") "limits" (dict "memory" "256Mi") }}
+{{- range $name, $amount := get $resources $kind | default dict }}
+{{- if kindIs "invalid" $amount }}{{ $_ := unset $amounts $name }}{{ else }}{{ $_ := set $amounts $name $amount }}{{ end }}
+{{- end }}
+  {{ $kind }}: {{ toJson $amounts }}
+{{- end }}
 {{- end }}
 
 {{/* -- Volumes and containers -- */}}
