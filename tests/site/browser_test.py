@@ -96,6 +96,21 @@ class BrowserTest(unittest.TestCase):
         self.search("/v1/query/watch", "watch.html")
         self.search("RAFTD_BACKUP_KEEP", "options.html")
 
+    def test_search_finds_a_half_typed_word(self):
+        self.open_search()
+        self.search("certifica", "tls.html")
+        self.search("authenticati", "tokens.html")
+
+    def test_search_requires_the_words_in_quotes(self):
+        self.open_search()
+        self.search('"use" patroni', "patroni.html")  # The stem of "use" differs from that of "+use".
+        self.search('"firewalld" backup', "running.html")
+        self.assertEqual(["running.html"], self.browser.run(RESULTS))
+
+    def test_search_distinguishes_c_sharp_from_c(self):
+        self.open_search()
+        self.search("C#", "clients.html", rank=1)
+
     def test_search_ranks_a_guide_above_the_reference(self):
         self.open_search()
         self.search("disk space", "capacity.html", rank=1)  # Its heading in limits.html is the closer match.
