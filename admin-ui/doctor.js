@@ -137,10 +137,11 @@ function formatSentence(text) {
 }
 
 // Returns whether the cause shows its first step without a click. The first command in sight must be one for the worst cause.
+// The check after a remedy does not count, because a narrow window hides it.
 function showsCure(cause, worst) {
     const [step] = worst.findings[0].steps;
-    const isCommandShown = worst.isRemedy ? worst.id === "member_silent" : worst.severity === "problem" || step.runnable;
-    return cause === worst || (cause.severity === worst.severity && Boolean(step.command && isCommandShown));
+    const isCommandShown = !worst.isRemedy && Boolean(step.command) && (worst.severity === "problem" || Boolean(step.runnable));
+    return cause === worst || (cause.severity === worst.severity && isCommandShown);
 }
 
 function fillCause({ children: [details, cure] }, { id, severity, title, isRemedy, findings }, isCureShown) {
