@@ -103,7 +103,7 @@ class BrowserTest(unittest.TestCase):
 
     def test_search_requires_the_words_in_quotes(self):
         self.open_search()
-        self.search('"use" patroni', "patroni.html")  # The stem of "use" differs from that of "+use".
+        self.search('"use cases"', "faq.html")  # The stem of "use" differs from that of "+use".
         self.search('"firewalld" backup', "running.html")
         self.assertEqual(["running.html"], self.browser.run(RESULTS))
 
