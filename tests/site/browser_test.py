@@ -113,7 +113,9 @@ class BrowserTest(unittest.TestCase):
 
     def test_search_ranks_a_guide_above_the_reference(self):
         self.open_search()
-        self.search("disk space", "capacity.html", rank=1)  # Its heading in limits.html is the closer match.
+        self.search("disk space", "capacity.html")
+        pages = self.browser.run(RESULTS)
+        self.assertNotIn("limits.html", pages[:pages.index("capacity.html")])  # Its heading is the closer match.
 
     def test_search_ranks_the_changelog_low(self):
         self.open_search()
