@@ -143,6 +143,9 @@ class Findings(AdviceCase):
                 self.assertEqual(commands, self.browser.run(VISIBLE_COMMANDS))
                 self.browser.click("#findings > :last-child summary")
                 wait_for(lambda: "iostat -x 1" in self.browser.run(VISIBLE_COMMANDS), PATIENCE, "the lesser finding's command")
+        dead = {**make_problem([make_step("systemctl status raftd")], "member_silent", node=3), "evident": True}
+        self.open_with([dead, stalled], width=390)  # A phone has no space for the stopped node's check.
+        self.assertEqual([], self.browser.run(VISIBLE_COMMANDS))
 
     def test_a_command_with_a_placeholder_is_not_offered_to_copy(self):
         for command in ("docker start CONTAINER", "kubectl logs POD", "systemctl start UNIT", "server/package/restore.sh FILE -p shop"):
