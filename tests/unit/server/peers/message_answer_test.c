@@ -366,6 +366,26 @@ START_TEST(clearing_twice_does_no_harm) {
 }
 END_TEST
 
+START_TEST(response_with_more_ids_than_a_cluster_has_members_is_rejected) {
+    char ids[2 * RAFT_MEMBERS_MAX] = "1";
+    for (size_t i = 1; i < RAFT_MEMBERS_MAX; i++) {
+        memcpy(ids + (2 * i) - 1, ",1", 2);
+    }
+    char text[256 + sizeof ids];
+    snprintf(text, sizeof text, "{" HEAD ",\"success\":true,\"match_index\":41,\"cannot_call\":[%s]}", ids);
+    ck_assert_uint_eq(read_good(MESSAGE_APPEND_ENTRIES, 200, text).cannot_call_count, RAFT_MEMBERS_MAX);
+    snprintf(text, sizeof text, "{" HEAD ",\"success\":true,\"match_index\":41,\"cannot_call\":[%s,1]}", ids);
+    assert_refused(MESSAGE_APPEND_ENTRIES, 200, text);
+}
+END_TEST
+
+START_TEST(response_to_a_probe_with_a_malformed_list_is_rejected) {
+    char *text = changed(good[MESSAGE_PROBE].text, "list", "{\"voters\":1}");
+    assert_refused(MESSAGE_PROBE, 200, text);
+    free(text);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, what_is_read_is_written_the_same);
     tcase_add_test(tcase, the_consensus_modules_answers_say_from_whom_and_to_what);
@@ -385,6 +405,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_refused_request_is_answered_by_a_problem);
     tcase_add_test(tcase, a_problem_of_somebody_else_lacks_who_and_when);
     tcase_add_test(tcase, clearing_twice_does_no_harm);
+    tcase_add_test(tcase, response_with_more_ids_than_a_cluster_has_members_is_rejected);
+    tcase_add_test(tcase, response_to_a_probe_with_a_malformed_list_is_rejected);
 }
 
 CHECK_MAIN(add_tests)
