@@ -152,14 +152,14 @@ static bool has_announced_url(const struct node *node, const struct members_memb
 /* Returns true if the member has recently responded at its URL in the configuration, or was never called. */
 static bool responds_at_listed_url(const struct node *node, const struct members_member *member) {
     const struct contact *contact = contacts_find(node->contacts, member->id);
-    return contact == NULL || (!contact->silent && !contact->elsewhere &&
-                               node->now_ms - contact->responded_ms < node->options.election_timeout_ms);
+    return contact == NULL ||
+           (!contact->elsewhere && node->now_ms - contact->responded_ms < node->options.election_timeout_ms);
 }
 
 static bool responds_at_new_url(const struct node *node, const struct members_member *mover) {
     const struct contact *contact = contacts_find(node->contacts, mover->id);
     bool there = false;
-    return has_announced_url(node, mover, mover->url, &there) && there && contact->elsewhere && !contact->silent &&
+    return has_announced_url(node, mover, mover->url, &there) && there && contact->elsewhere &&
            node->now_ms - contact->responded_ms < node->options.election_timeout_ms;
 }
 
