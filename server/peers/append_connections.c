@@ -50,7 +50,7 @@ static uint64_t clock_ms(void) {
 
 static bool leads_to(const struct append_connection *connection, uint64_t to, const char *url) {
     const size_t size = connection->origin_size;
-    return connection->to == to && strncmp(connection->origin, url, size) == 0 && (url[size] == '/' || url[size] == '\0');
+    return connection->to == to && strncmp(connection->origin, url, size) == 0 && url[size] == '/';
 }
 
 static bool is_available(const struct append_connection *connection, uint64_t now_ms) {
