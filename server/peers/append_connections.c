@@ -143,7 +143,8 @@ void append_connections_add(struct append_connections *connections, const char *
 void append_connections_close_host(struct append_connections *connections, const char *host) {
     for (struct append_connection *connection = connections->first; connection != NULL; connection = connection->next) {
         char own_host[MEMBERS_URL_SIZE];
-        if (!url_copy_host(connection->url.host, own_host, sizeof own_host) || strcmp(own_host, host) != 0) {
+        (void)url_copy_host(connection->url.host, own_host, sizeof own_host); /* The whole origin would fit. */
+        if (strcmp(own_host, host) != 0) {
             continue;
         }
         if (connection->busy) {
