@@ -249,6 +249,27 @@ START_TEST(a_deferred_request_resumes_in_the_turn_of_a_watched_query) {
 }
 END_TEST
 
+static void delay_read_index(struct cluster *cluster, size_t at) {
+    const size_t leader = cluster_leader(cluster);
+    cluster->held[at][leader] = true;
+    const struct client *client = client_await(QUERY(cluster, at, .timeout_ms = HEARTBEAT_MS));
+    assert_problem(client, PROBLEM_TIMEOUT, false);
+    cluster->held[at][leader] = false;
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(client->answers, 1);
+}
+
+START_TEST(late_read_index_does_not_revive_a_query_that_timed_out_during_a_long_call) {
+    struct cluster *cluster = create_cluster();
+    const size_t follower = cluster_other(cluster, cluster_form(cluster));
+    cluster_run(cluster, ELECTION_MS);
+    next_call = (struct long_call){follower, delay_read_index};
+    client_await(cluster_get(cluster, follower));
+    ck_assert(next_call.run == NULL);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, the_level_of_a_command_is_determined_after_the_call, 0, 2);
     tcase_add_test(tcase, a_failed_raise_rejects_no_command_whose_level_is_still_unknown);
@@ -259,6 +280,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_long_query_gets_its_result_from_a_node_that_stops);
     tcase_add_test(tcase, during_a_long_query_other_requests_time_out_and_its_client_may_leave);
     tcase_add_test(tcase, a_busy_follower_acknowledges_entries_and_evicts_the_one_that_it_applies);
+    tcase_add_test(tcase, late_read_index_does_not_revive_a_query_that_timed_out_during_a_long_call);
 }
 
 CHECK_MAIN(add_tests)

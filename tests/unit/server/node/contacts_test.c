@@ -170,6 +170,70 @@ START_TEST(returning_member_logs_that_the_leader_cannot_call_it) {
 }
 END_TEST
 
+/* -- A member that moves to the listed URL of another one, which has announced no new URL -- */
+
+static struct members_member move_to_url_of(const struct node *node, size_t mover, size_t other) {
+    struct members_member moved = *members_find(node_members(node), mover + 1);
+    snprintf(moved.url, sizeof moved.url, "%s", node_member_url(node, other + 1));
+    return moved;
+}
+
+/* Advances the node's clock without a turn, so that no request gets a response or fails. */
+static void pass_time(struct cluster *cluster, struct node *node, uint64_t ms) {
+    cluster->now_ms += ms;
+    node_tick(node, cluster->now_ms);
+}
+
+static const struct {
+    bool announces_that_url;
+    bool is_called_there;
+    uint64_t responded_ago_ms;
+    bool is_other_gone;
+} moves[] = {
+    {true, true, ELECTION_MS - 1, true},
+    {true, true, ELECTION_MS, false},
+    {true, false, 0, false},
+    {false, true, 0, false},
+};
+
+START_TEST(member_has_left_its_url_only_if_the_mover_has_recently_responded_there) {
+    struct cluster *cluster = cluster_create(3, 1);
+    const size_t leader = cluster_form(cluster);
+    const size_t mover = cluster_other(cluster, leader);
+    const size_t other = cluster_other(cluster, mover);
+    struct node *node = cluster_node(cluster, leader);
+    const struct members_member moved = move_to_url_of(node, mover, other);
+    struct members_member announced = moved;
+    if (!moves[_i].announces_that_url) {
+        strcpy(announced.url, "http://unlisted:8001");
+    }
+    contacts_moved(node, &announced);
+    if (!moves[_i].is_called_there) {
+        contacts_prefer_listed(node, moved.id);
+    }
+    contacts_answered(node, moved.id);
+    pass_time(cluster, node, moves[_i].responded_ago_ms);
+    ck_assert_uint_eq(contacts_gone(node, node_members(node), &moved), moves[_i].is_other_gone ? other + 1 : 0);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(leader_takes_the_url_of_a_member_only_after_an_election_timeout_without_a_response) {
+    struct cluster *cluster = cluster_create(3, 1);
+    const size_t leader = cluster_form(cluster);
+    const size_t other = cluster_other(cluster, leader);
+    struct node *node = cluster_node(cluster, leader);
+    const struct members_member moved = move_to_url_of(node, leader, other);
+    contacts_prefer_listed(node, other + 1);
+    contacts_answered(node, other + 1);
+    pass_time(cluster, node, ELECTION_MS - 1);
+    ck_assert_uint_eq(contacts_gone(node, node_members(node), &moved), 0);
+    pass_time(cluster, node, 1);
+    ck_assert_uint_eq(contacts_gone(node, node_members(node), &moved), other + 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, returning_member_logs_that_the_leader_cannot_call_it);
     tcase_add_test(tcase, a_peer_that_falls_silent_and_comes_back_is_two_lines);
@@ -177,6 +241,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, reasons_that_take_turns_make_few_lines);
     tcase_add_loop_test(tcase, who_refuses_a_token_or_a_certificate_is_told_with_that, 0, 3);
     tcase_add_test(tcase, while_forming_formation_tells_who_is_missing);
+    tcase_add_loop_test(tcase, member_has_left_its_url_only_if_the_mover_has_recently_responded_there, 0,
+                        sizeof moves / sizeof moves[0]);
+    tcase_add_test(tcase, leader_takes_the_url_of_a_member_only_after_an_election_timeout_without_a_response);
 }
 
 CHECK_MAIN(add_tests)

@@ -340,6 +340,90 @@ START_TEST(command_waits_for_freeable_space_unless_the_disk_has_an_error) {
 }
 END_TEST
 
+START_TEST(expired_report_names_no_full_member_and_does_not_hide_the_leaders_full_disk) {
+    struct setting now = begin(20);
+    const struct node *node = cluster_node(now.cluster, now.leader);
+    raft_node_id ids[RAFT_MEMBERS_MAX];
+    tell(&now, now.follower, NONE, PLENTY);
+    cluster_kill(now.cluster, now.follower);
+    cluster_run(now.cluster, ELECTION_MS);
+    ck_assert_uint_eq(node_full_members(node, ids), 0);
+    ck_assert(!disk_space_majority_is_full(node));
+    tell(&now, now.leader, NONE, PLENTY);
+    ck_assert(disk_space_majority_is_full(node));
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(full_majority_bars_commands_and_excludes_only_a_member_that_rejects_entries) {
+    struct setting now = begin(21);
+    const struct node *node = cluster_node(now.cluster, now.leader);
+    tell(&now, now.follower, NONE, NONE);
+    assert_result(put(&now, now.leader), "{}");
+    ck_assert(!disk_space_bars_commands(node));
+    tell(&now, now.third, NONE, PLENTY);
+    ck_assert(disk_space_bars_commands(node));
+    ck_assert(disk_space_excludes(node, now.follower + 1));
+    ck_assert(!disk_space_excludes(node, now.third + 1));
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(leader_chooses_its_successor_only_if_a_follower_is_full) {
+    struct setting now = begin(22);
+    const struct node *node = cluster_node(now.cluster, now.leader);
+    ck_assert_uint_eq(disk_space_choose_successor(node), 0);
+    tell(&now, now.follower, NONE, PLENTY);
+    ck_assert_uint_eq(disk_space_choose_successor(node), now.third + 1);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+static struct cluster_fate lose_append_entries(void *context, size_t from, size_t to, enum message_kind kind,
+                                               bool is_answer) {
+    (void)context, (void)from, (void)to, (void)is_answer;
+    return (struct cluster_fate){.lost = kind == MESSAGE_APPEND_ENTRIES};
+}
+
+static bool has_leader(struct cluster *cluster) {
+    return cluster_leader(cluster) != CLUSTER_MAX;
+}
+
+START_TEST(report_of_a_full_majority_ends_with_its_term) {
+    struct setting now = begin(23);
+    tell(&now, now.follower, NONE, PLENTY);
+    tell(&now, now.third, NONE, PLENTY);
+    cluster_run(now.cluster, HEARTBEAT_MS);
+    ck_assert(disk_space_majority_is_full(cluster_node(now.cluster, now.follower)));
+    ck_assert(disk_space_majority_is_full(cluster_node(now.cluster, now.third)));
+    now.cluster->fate = lose_append_entries;
+    cluster_kill(now.cluster, now.leader);
+    ck_assert(cluster_run_until(now.cluster, has_leader, 30 * (uint64_t)ELECTION_MS));
+    const size_t voter = cluster_leader(now.cluster) == now.follower ? now.third : now.follower;
+    ck_assert(!disk_space_majority_is_full(cluster_node(now.cluster, voter)));
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+static void check_turn_in_term_0(void *context, const struct member *member) {
+    if (member->node->core != NULL && raft_current_term(member->node->core) == 0) {
+        ck_assert(!disk_space_majority_is_full(member->node));
+        *(bool *)context = true;
+    }
+}
+
+START_TEST(new_member_assumes_no_full_majority_before_its_first_term) {
+    struct cluster *cluster = members_cluster(2, 1, 24);
+    bool was_checked = false;
+    cluster->turned = check_turn_in_term_0;
+    cluster->turned_context = &was_checked;
+    cluster_start(cluster, 1);
+    members_await(cluster, 1, "1,2");
+    ck_assert(was_checked);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, every_node_names_a_disk_error_and_lists_only_full_members, 0, 2);
     tcase_add_test(tcase, leader_with_a_disk_error_hands_over);
@@ -359,6 +443,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, who_has_no_room_is_not_ready);
     tcase_add_test(tcase, elections_go_on_when_all_are_full);
     tcase_add_test(tcase, a_peer_that_took_no_more_is_sent_nothing_until_it_has_room);
+    tcase_add_test(tcase, expired_report_names_no_full_member_and_does_not_hide_the_leaders_full_disk);
+    tcase_add_test(tcase, full_majority_bars_commands_and_excludes_only_a_member_that_rejects_entries);
+    tcase_add_test(tcase, leader_chooses_its_successor_only_if_a_follower_is_full);
+    tcase_add_test(tcase, report_of_a_full_majority_ends_with_its_term);
+    tcase_add_test(tcase, new_member_assumes_no_full_majority_before_its_first_term);
 }
 
 CHECK_MAIN(add_tests)

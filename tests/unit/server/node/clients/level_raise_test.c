@@ -184,6 +184,33 @@ START_TEST(learners_count_and_an_older_program_cannot_join_afterwards) {
 }
 END_TEST
 
+/* In run 0 the leader probes the new node. In run 1 it has accepted its level, and waits for a write of its own. */
+START_TEST(raise_waits_for_an_older_node_that_is_being_added) {
+    struct cluster *cluster = cluster_create(2, 11);
+    cluster->members[0].options.cluster = cluster_list(1);
+    cluster->members[1].options.cluster = (struct members){0};
+    cluster->members[1].options.join_url = cluster->members[0].url;
+    cluster->members[1].options.learner = true;
+    cluster_set_levels_unknown(cluster, 0, CLUSTER_LEVEL_NEWEST);
+    cluster_set_levels_unknown(cluster, 1, 1);
+    cluster_start(cluster, 0);
+    cluster_await_leader(cluster);
+    cluster_set_levels_unknown(cluster, 0, 0);
+    cluster->held[0][1] = _i == 0;
+    cluster->members[0].hold_writes = _i == 1;
+    cluster_start(cluster, 1);
+    struct client *addition = members_add_node(cluster, 0, 1, false);
+    cluster_settle(cluster);
+    struct client *raise_request = upgrade(cluster, 0);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(cluster_level_newest(cluster_node(cluster, 0)), 0);
+    cluster->held[0][1] = cluster->members[0].hold_writes = false;
+    assert_result(client_await(addition), "1+2");
+    assert_problem(client_await(raise_request), PROBLEM_LEVEL_TOO_LOW, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(level_is_restored_from_log_and_snapshot) {
     struct cluster *cluster = leases_cluster(3, 8);
     size_t leader = cluster_form_old(cluster);
@@ -346,6 +373,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, leader_appends_one_secret_before_the_first_lease, 0, 4);
     tcase_add_test(tcase, grant_gets_a_secret_after_its_leader_is_replaced);
     tcase_add_test(tcase, grant_keeps_the_level_and_gets_a_secret_right_after_a_raise);
+    tcase_add_loop_test(tcase, raise_waits_for_an_older_node_that_is_being_added, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

@@ -162,6 +162,18 @@ START_TEST(small_limits_are_not_cut_down) {
 }
 END_TEST
 
+START_TEST(request_waits_for_a_full_queue_even_if_the_node_is_fast) {
+    struct node *node = make_node(COMMANDS, BYTES);
+    set_waiting(node, COMMANDS - 1, 1);
+    ck_assert(node_has_capacity(node, 1));
+    set_waiting(node, COMMANDS, 1);
+    ck_assert(!node_has_capacity(node, 1));
+    set_waiting(node, 1, BYTES);
+    ck_assert(!node_has_capacity(node, 1));
+    free(node);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, to_begin_with_all_commands_may_wait);
     tcase_add_test(tcase, who_comes_alone_or_beside_little_finds_room_whatever_the_limits);
@@ -173,6 +185,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, while_nothing_is_applied_for_a_second_few_may_wait);
     tcase_add_test(tcase, a_slow_node_makes_large_commands_wait_but_rejects_none_within_its_limit);
     tcase_add_test(tcase, small_limits_are_not_cut_down);
+    tcase_add_test(tcase, request_waits_for_a_full_queue_even_if_the_node_is_fast);
 }
 
 CHECK_MAIN(add_tests)

@@ -153,6 +153,18 @@ START_TEST(waiting_query_follows_change_of_mode) {
 }
 END_TEST
 
+START_TEST(query_is_forwarded_without_waiting_for_the_read_index_that_it_has_requested) {
+    set_forwarding(false);
+    cluster->lost[follower][leader] = true;
+    const struct client *client = cluster_get(cluster, follower);
+    cluster_settle(cluster);
+    cluster->lost[follower][leader] = false;
+    set_forwarding(true);
+    cluster_run(cluster, HEARTBEAT_MS);
+    assert_result(client, FROM_LEADER);
+}
+END_TEST
+
 START_TEST(new_leader_gets_the_query) {
     cluster->lost[follower][leader] = true;
     struct client *client = cluster_get(cluster, follower);
@@ -285,6 +297,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, former_leader_returns_no_result);
     tcase_add_test(tcase, leader_bounds_waiting_queries);
     tcase_add_test(tcase, too_deep_query_is_rejected);
+    tcase_add_test(tcase, query_is_forwarded_without_waiting_for_the_read_index_that_it_has_requested);
 }
 
 CHECK_MAIN(add_tests)

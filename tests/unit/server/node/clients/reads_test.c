@@ -476,6 +476,39 @@ START_TEST(a_node_that_ends_answers_all_queries_however_slow_they_are) {
 }
 END_TEST
 
+/* Sends a query to the leader, and holds back its confirmation. Returns the number of its request to the core. */
+static uint64_t begin_unconfirmed_read(struct setting *now) {
+    const struct node *node = cluster_node(now->cluster, now->leader);
+    cluster_set_around(now->cluster, now->cluster->held, now->leader, true);
+    cluster_get(now->cluster, now->leader);
+    cluster_settle(now->cluster);
+    ck_assert(!node_has_work(node));
+    return node->reads->list[0].question;
+}
+
+START_TEST(failed_confirmation_requests_another_turn) {
+    struct setting now = begin(30);
+    struct node *node = cluster_node(now.cluster, now.leader);
+    reads_confirmed(node, &(struct raft_read_answer){.ticket = begin_unconfirmed_read(&now), .ok = false});
+    ck_assert(node_has_work(node));
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(read_does_not_cancel_the_turn_that_a_command_needs) {
+    struct setting now = begin(31);
+    struct node *node = cluster_node(now.cluster, now.leader);
+    const uint64_t ticket = begin_unconfirmed_read(&now);
+    cluster_propose(now.cluster, now.leader, PUT("a", "2"));
+    reads_confirmed(node, &(struct raft_read_answer){.ticket = ticket, .ok = true, .index = node->applier.applied.index});
+    ck_assert(node_has_work(node));
+    reads_deliver(node);
+    ck_assert_uint_eq(node->reads->count, 0);
+    ck_assert(node_has_work(node));
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_read_anywhere_sees_every_write_that_was_answered_before);
     tcase_add_loop_test(tcase, an_answer_says_which_index_and_term_it_reflects, 0, 3);
@@ -502,6 +535,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, parked_reads_end_by_their_own_index_deadline_or_cancellation);
     tcase_add_test(tcase, only_a_leader_answers_questions_of_others);
     tcase_add_test(tcase, a_follower_waits_until_it_has_applied_what_the_leader_named);
+    tcase_add_test(tcase, failed_confirmation_requests_another_turn);
+    tcase_add_test(tcase, read_does_not_cancel_the_turn_that_a_command_needs);
 }
 
 CHECK_MAIN(add_tests)

@@ -396,6 +396,57 @@ START_TEST(who_wants_a_learner_that_is_just_given_up_is_told_what_becomes_of_it)
 }
 END_TEST
 
+/* -- Promotions that require the learner to be in sync -- */
+
+static struct cluster *create_voter_and_learner(void) {
+    struct cluster *cluster = members_cluster(2, 1, 1);
+    cluster->members[1].options.learner = true;
+    cluster_start(cluster, 1);
+    members_await(cluster, 1, "1+2");
+    cluster_run(cluster, ELECTION_MS);
+    return cluster;
+}
+
+static struct client *change_learner(struct cluster *cluster, enum change_kind kind, bool if_in_sync) {
+    const struct change change = {.kind = kind, .if_in_sync = if_in_sync, .members = {.count = 1, .list = {{.id = 2}}}};
+    return members_change(cluster, 0, &change, NODE_TIMEOUT_MAX_MS, true);
+}
+
+START_TEST(change_waits_for_the_check_of_a_learner_but_not_for_its_promotion) {
+    struct cluster *cluster = create_voter_and_learner();
+    cluster->members[0].hold_writes = cluster->held[0][1] = true;
+    struct client *promotion = change_learner(cluster, CHANGE_PROMOTE, true);
+    const struct client *removal = change_learner(cluster, CHANGE_REMOVE, false);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(removal->answers, 0);
+    cluster->held[0][1] = false;
+    cluster_run(cluster, HEARTBEAT_MS);
+    assert_problem(removal, PROBLEM_CHANGE_IN_PROGRESS, false);
+    cluster->members[0].hold_writes = false;
+    assert_result(client_await(promotion), "1,2");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(change_beside_a_plain_promotion_is_rejected_in_the_same_turn) {
+    struct cluster *cluster = create_voter_and_learner();
+    struct client *promotion = change_learner(cluster, CHANGE_PROMOTE, false);
+    const struct client *removal = change_learner(cluster, CHANGE_REMOVE, false);
+    node_turn(cluster_node(cluster, 0), cluster->now_ms);
+    assert_problem(removal, PROBLEM_CHANGE_IN_PROGRESS, false);
+    assert_result(client_await(promotion), "1,2");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(removal_ignores_the_demand_to_be_in_sync) {
+    struct cluster *cluster = create_voter_and_learner();
+    cluster_kill(cluster, 1);
+    assert_result(client_await(change_learner(cluster, CHANGE_REMOVE, true)), "1");
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_node_that_joins_is_taken_in_by_its_own_request);
     tcase_add_test(tcase, a_client_and_the_node_itself_ask_for_the_same);
@@ -417,6 +468,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_change_of_which_another_leader_knows_nothing_was_not_done);
     tcase_add_test(tcase, what_is_told_to_be_rejected_does_not_take_effect);
     tcase_add_loop_test(tcase, who_wants_a_learner_that_is_just_given_up_is_told_what_becomes_of_it, 0, 8);
+    tcase_add_test(tcase, change_waits_for_the_check_of_a_learner_but_not_for_its_promotion);
+    tcase_add_test(tcase, change_beside_a_plain_promotion_is_rejected_in_the_same_turn);
+    tcase_add_test(tcase, removal_ignores_the_demand_to_be_in_sync);
 }
 
 CHECK_MAIN(add_tests)

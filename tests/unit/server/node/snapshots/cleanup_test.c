@@ -74,6 +74,13 @@ START_TEST(slow_failing_compaction_is_retried_only_after_the_wait_for_its_space)
 }
 END_TEST
 
+START_TEST(distrust_without_a_new_snapshot_starts_no_job) {
+    snapshots_distrust(member->node);
+    cleanup_turn(member->node, true, false);
+    ck_assert_uint_eq(member->run_count, 0);
+}
+END_TEST
+
 enum { UNUSED, INSTALLING, STORING, STOPPING, USE_COUNT };
 
 /* The first job removes whole files, and the second one the partly received file. */
@@ -98,6 +105,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, store_that_has_freed_all_under_load_is_not_compacted_again_after_it);
     tcase_add_test(tcase, slow_failing_compaction_is_retried_only_after_the_wait_for_its_space);
     tcase_add_loop_test(tcase, partly_received_file_stays_while_it_is_in_use_or_the_node_stops, 0, USE_COUNT);
+    tcase_add_test(tcase, distrust_without_a_new_snapshot_starts_no_job);
 }
 
 CHECK_MAIN(add_tests)

@@ -267,6 +267,24 @@ START_TEST(the_log_is_cut_when_whoever_needed_it_has_it) {
 }
 END_TEST
 
+/* In run 1 the node is freeing disk space. */
+START_TEST(blocked_cut_is_retried_without_delay_only_while_space_is_being_freed) {
+    struct cluster *cluster;
+    const size_t leader = form(&cluster, 3, 9, 20);
+    struct member *slow = &cluster->members[cluster_other(cluster, leader)];
+    slow->hold_writes = true;
+    put_many(cluster, leader, 60);
+    const raft_index goal = cluster_status(cluster, leader).snapshot.id.index - 20 / SNAPSHOTS_TAIL_DIVISOR;
+    slow->hold_writes = false;
+    if (_i == 1) {
+        cleanup_expect_space(cluster_node(cluster, leader));
+    }
+    cluster_run(cluster, 2 * (uint64_t)HEARTBEAT_MS);
+    ck_assert_int_eq(base_of(cluster, leader) == goal, _i == 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(a_silent_follower_keeps_nothing) {
     struct cluster *cluster;
     size_t leader = form(&cluster, 3, 10, 20);
@@ -691,6 +709,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, by_bytes_too_the_nodes_take_turns);
     tcase_add_test(tcase, what_a_slow_follower_lacks_of_large_entries_is_kept_up_to_a_bound);
     tcase_add_test(tcase, of_a_log_that_names_no_members_none_is_taken);
+    tcase_add_loop_test(tcase, blocked_cut_is_retried_without_delay_only_while_space_is_being_freed, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

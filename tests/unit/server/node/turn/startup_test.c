@@ -64,11 +64,37 @@ START_TEST(truncated_snapshot_is_damage) {
 }
 END_TEST
 
+static uint64_t advance_clock_by_a_second(void *context) {
+    static uint64_t clock_us;
+    (void)context;
+    return clock_us += 1000000;
+}
+
+static bool skip_turns(void *context, struct member *member) {
+    (void)context, (void)member;
+    return false;
+}
+
+/* In run 1 the node has a standby, as it has for a state machine whose calls may take long. */
+START_TEST(start_checks_its_deadline_after_each_entry_only_if_a_call_may_take_long) {
+    struct member *member = &cluster->members[0];
+    for (int i = 0; i < 10; i++) {
+        client_await(cluster_propose(cluster, 0, PUT("a", "2")));
+    }
+    cluster_kill(cluster, 0);
+    member->clock_us = advance_clock_by_a_second;
+    cluster->on_call = _i == 1 ? skip_turns : NULL;
+    cluster_start(cluster, 0);
+    ck_assert_int_eq(member->node->applier.applied.index < storage->state.commit_index, _i == 1);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, intact_directory_passes_before_and_after_a_snapshot);
     tcase_add_test(tcase, snapshot_of_another_state_machine_is_unusable);
     tcase_add_test(tcase, truncated_snapshot_is_damage);
+    tcase_add_loop_test(tcase, start_checks_its_deadline_after_each_entry_only_if_a_call_may_take_long, 0, 2);
 }
 
 CHECK_MAIN(add_tests)
