@@ -31,8 +31,8 @@ END_TEST
 
 START_TEST(what_is_no_url_is_refused) {
     static const char *const wrong[] = {
-        "",           "a:1",          "http://",      "https://",    "http://:1",   "ftp://a:1",       "http://a/b",
-        "http://a?b", "http://u@a:1", "http://a b:1", "http://a:1,", ",http://a:1", "http://a\r\nX: y"};
+        "",           "a:1",          "http://",      "https://",    "http://:1",   "ftp://a:1",        "http://a/b",
+        "http://a?b", "http://u@a:1", "http://a b:1", "http://a:1,", ",http://a:1", "http://a\r\nX: y", "http:///"};
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         refuses(wrong[i]);
     }
@@ -187,6 +187,15 @@ START_TEST(who_was_given_https_learns_no_http) {
 }
 END_TEST
 
+START_TEST(member_with_tls_moves_to_another_url_with_tls) {
+    read_nodes("https://a:1");
+    learn("https://a:1", 1, "https://b:2", 2);
+    learn("https://a:1", 1, "https://b:22", 2);
+    ck_assert_uint_eq(nodes.count, 2);
+    ck_assert_str_eq(nodes.list[1].url, "https://b:22");
+}
+END_TEST
+
 START_TEST(a_leader_without_a_url_is_a_stranger) {
     read_nodes("http://a:1");
     ck_assert(!nodes_leader_is_stranger(&nodes));
@@ -210,6 +219,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_node_that_was_given_under_another_name_is_not_learnt_twice);
     tcase_add_test(tcase, who_was_given_https_learns_no_http);
     tcase_add_test(tcase, a_leader_without_a_url_is_a_stranger);
+    tcase_add_test(tcase, member_with_tls_moves_to_another_url_with_tls);
 }
 
 CHECK_MAIN(add_tests)

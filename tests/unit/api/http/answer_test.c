@@ -190,6 +190,48 @@ START_TEST(unread_response_takes_no_more_than_its_charge) {
 }
 END_TEST
 
+START_TEST(built_in_file_takes_nothing_from_the_account) {
+    struct harness *harness = harness_begin();
+    harness->api->account.size = ACCOUNT_SMALL_BYTES;
+    struct reply reply = get(harness, "/openapi.json");
+    ck_assert_uint_eq(reply.status, 200);
+    ck_assert_uint_gt(reply.size, ACCOUNT_SMALL_BYTES);
+    reply_free(&reply);
+    harness_end(harness);
+}
+END_TEST
+
+enum { UPLOAD_BYTES = 512 << 10 };
+
+static bool holds_upload(void *context) {
+    const struct account *account = context;
+    return account->requests >= UPLOAD_BYTES;
+}
+
+START_TEST(unfinished_upload_is_not_protected_like_a_response_that_is_being_read) {
+    static const char upload[UPLOAD_BYTES];
+    const size_t response_bytes = UPLOAD_BYTES / 4;
+    struct harness *harness = harness_create();
+    harness->options.limits.command_bytes_max = 2 * UPLOAD_BYTES;
+    harness_start(harness);
+    struct account *account = &harness->api->account;
+    const int uploader = client_open(harness);
+    client_send_text(harness, uploader, "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 600000\r\n\r\n");
+    client_send(harness, uploader, upload, sizeof upload);
+    harness_until(harness, holds_upload, account);
+    account->size = account->used;
+    struct account_client *waiter = account_add_client(account, NULL, NULL);
+    struct charge unread = charge_open(waiter, CHARGE_RESPONSE);
+    charge_set(&unread, 1);
+    ck_assert(account_delays(waiter, response_bytes, harness->now_ms));
+    ck_assert(account_admits(waiter, response_bytes));
+    charge_close(&unread);
+    account_remove_client(waiter);
+    close(uploader);
+    harness_end(harness);
+}
+END_TEST
+
 static const struct {
     bool is_denial;
     bool are_operations;
@@ -238,6 +280,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, unread_response_takes_no_more_than_its_charge);
     tcase_add_loop_test(tcase, only_a_denial_by_a_list_of_operations_has_a_reason, 0, sizeof limited / sizeof limited[0]);
     tcase_add_test(tcase, pretty_does_not_carry_over_to_a_rejected_request_on_the_same_connection);
+    tcase_add_test(tcase, built_in_file_takes_nothing_from_the_account);
+    tcase_add_test(tcase, unfinished_upload_is_not_protected_like_a_response_that_is_being_read);
 }
 
 CHECK_MAIN(add_tests)

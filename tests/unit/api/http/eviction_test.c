@@ -3,6 +3,7 @@
 #include "api/http/connections.h"
 #include "api/http/http.h"
 #include "tests/support/check_main.h"
+#include "tests/unit/api/etcd/gateway.h"
 #include "tests/unit/api/harness.h"
 #include "tests/unit/api/socket_pair.h"
 #include "tests/unit/server/access/certificates.h"
@@ -33,7 +34,7 @@ static void close_tls(void) {
 }
 
 static void set_up(void) {
-    fixture.harness = harness_create();
+    fixture.harness = gateway_create();
     fixture.harness->options.tls = fixture.tls;
     fixture.harness->options.limits.connections_max = CLIENTS_MAX;
     harness_start(fixture.harness);
@@ -42,7 +43,7 @@ static void set_up(void) {
 }
 
 static void tear_down(void) {
-    harness_end(fixture.harness);
+    gateway_end(fixture.harness);
     for (size_t i = 0; i < fixture.count; i++) {
         close(fixture.clients[i]);
     }
@@ -95,6 +96,25 @@ static void add_client_within_header(void) {
     harness_until(fixture.harness, has_read_all, &client);
 }
 
+static void add_client_within_login(void) {
+    int client = add_client(false);
+    send_unread(client, "POST /v3/auth/authenticate HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n{");
+    harness_until(fixture.harness, has_read_all, &client);
+}
+
+static bool has_response(void *context) {
+    return poll(&(struct pollfd){.fd = *(const int *)context, .events = POLLIN}, 1, 0) > 0;
+}
+
+static void add_slow_reader_of_public_file(void) {
+    int client = add_client(false);
+    const int bytes = 4096;
+    ck_assert_int_eq(setsockopt(fixture.connections->idle.first->descriptor, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes),
+                     0);
+    send_unread(client, "GET /openapi.json HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    harness_until(fixture.harness, has_response, &client);
+}
+
 static void add_client_in_handshake(void) {
     add_client(true);
 }
@@ -143,6 +163,8 @@ static const struct {
     {add_kept_client, begin_burst, true},
     {add_client_within_header, NULL, true},
     {add_client_within_header, send_end_of_header, false},
+    {add_client_within_login, NULL, true},
+    {add_slow_reader_of_public_file, NULL, true},
     {add_new_client, NULL, true},
     {add_new_client, begin_burst, false},
     {add_client_in_handshake, NULL, false},

@@ -115,7 +115,13 @@ START_TEST(pages_on_the_hosts_of_nodes_are_known_but_not_on_any_address) {
     struct node *node = fake_node_create();
     const struct guard guard = guard_with(node);
     const char *known[] = {"http://node2.test:8001", "https://raft.example", "http://localhost:3000"};
-    const char *unknown[] = {"http://10.9.9.9:8001", "http://[::1]:8001", "http://evil.example", "null", ""};
+    const char *unknown[] = {"http://10.9.9.9:8001",
+                             "http://[::1]:8001",
+                             "http://evil.example",
+                             "null",
+                             "",
+                             "http://node2.test/page",
+                             "http://"};
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
         const struct head head = {.origin = {known[i], strlen(known[i]), 1}};
         ck_assert_msg(guard_knows_page(&guard, &head), "%s", known[i]);
@@ -124,6 +130,23 @@ START_TEST(pages_on_the_hosts_of_nodes_are_known_but_not_on_any_address) {
         const struct head head = {.origin = {unknown[i], strlen(unknown[i]), 1}};
         ck_assert_msg(!guard_knows_page(&guard, &head), "%s", unknown[i]);
     }
+    fake_node_destroy(node);
+}
+END_TEST
+
+START_TEST(page_with_two_origins_is_unknown) {
+    struct node *node = fake_node_create();
+    const struct guard guard = guard_with(node);
+    const struct head head = {.origin = {"http://node2.test", strlen("http://node2.test"), 2}};
+    ck_assert(!guard_knows_page(&guard, &head));
+    fake_node_destroy(node);
+}
+END_TEST
+
+START_TEST(empty_host_does_not_match_an_empty_url) {
+    struct node *node = fake_node_create();
+    const struct guard guard = {.node = node, .advertise_url = "", .client_url = ""};
+    ck_assert(!guard_host_allowed(&guard, "", 0));
     fake_node_destroy(node);
 }
 END_TEST
@@ -244,6 +267,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_origin_that_matches_a_host_which_is_not_ours_is_foreign);
     tcase_add_test(tcase, the_page_works_behind_a_proxy);
     tcase_add_test(tcase, a_listed_origin_is_told);
+    tcase_add_test(tcase, page_with_two_origins_is_unknown);
+    tcase_add_test(tcase, empty_host_does_not_match_an_empty_url);
 }
 
 CHECK_MAIN(add_tests)

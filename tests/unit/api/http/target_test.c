@@ -73,6 +73,16 @@ START_TEST(an_absolute_form_is_taken_apart) {
 }
 END_TEST
 
+START_TEST(only_http_and_https_have_an_absolute_form) {
+    const char *others[] = {"ftp://node1/v1/log", "file://node1/v1/log", "httpx://node1/v1/log"};
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        struct target target;
+        (void)parse(others[i], &target);
+        ck_assert_msg(target.authority == NULL, "%s", others[i]);
+    }
+}
+END_TEST
+
 START_TEST(pairs_are_walked_and_empty_ones_passed_over) {
     const char *query = "&a=1&&b&=c&d=e=f&";
     const char *at = query;
@@ -121,6 +131,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, pairs_are_walked_and_empty_ones_passed_over);
     tcase_add_test(tcase, a_plus_is_a_space_in_a_query_and_an_escaped_plus_is_a_plus);
     tcase_add_test(tcase, names_are_compared_after_decoding);
+    tcase_add_test(tcase, only_http_and_https_have_an_absolute_form);
 }
 
 CHECK_MAIN(add_tests)

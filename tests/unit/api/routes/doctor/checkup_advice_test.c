@@ -91,6 +91,53 @@ START_TEST(ping_is_advised_only_outside_containers_and_with_a_known_host) {
 }
 END_TEST
 
+START_TEST(link_is_the_cause_only_if_it_blocks_a_leader_of_this_cluster) {
+    nobody_leads(0);
+    checkup->reach[1][0] = CHECKUP_NOT_REACHED;
+    assert_lacks(find_under(SERVICE_SYSTEMD, "no_leader")->command, "repair that link");
+    checkup->nodes[1].reported_leader = 2;
+    says(find_under(SERVICE_SYSTEMD, "no_leader")->command, "repair that link");
+    move_to_another_cluster(2);
+    assert_lacks(find_under(SERVICE_SYSTEMD, "no_leader")->command, "repair that link");
+}
+END_TEST
+
+START_TEST(two_clusters_serve_only_if_this_one_has_a_leader) {
+    nobody_leads(0);
+    move_to_another_cluster(2);
+    checkup->nodes[1].reported_leader = 2;
+    says(find_under(SERVICE_SYSTEMD, "other_cluster")->problem, "has the data of another cluster");
+}
+END_TEST
+
+static void assert_no_finding_about(raft_node_id id) {
+    checkup_judge(checkup, findings);
+    for (size_t i = 0; i < findings->count; i++) {
+        ck_assert_msg(findings->list[i].node != id, "%s", findings->list[i].problem);
+    }
+}
+
+START_TEST(awaited_node_gets_no_advice_for_members) {
+    struct checkup_node *node = add_voter_like(2);
+    node->member = node->voter = false;
+    node->awaited = true;
+    empty_disk(node->id);
+    assert_no_finding_about(node->id);
+    node->said_id = node->reported_leader = 9; /* Another node has its address. */
+    assert_no_finding_about(node->id);
+}
+END_TEST
+
+START_TEST(new_node_on_loopback_gets_a_valid_port) {
+    add_voter_like(2);
+    strcpy(checkup->nodes[0].url, "http://127.0.0.1:8001");
+    strcpy(checkup->nodes[1].url, "http://127.0.0.1:65535");
+    strcpy(checkup->nodes[2].url, "http://127.0.0.1:8002");
+    strcpy(checkup->nodes[3].url, "http://127.0.0.1");
+    says(find_under(SERVICE_SYSTEMD, "even_voters")->command, " --listen 127.0.0.1:8003 ");
+}
+END_TEST
+
 /* -- Under Helm -- */
 
 START_TEST(helm_asks_the_pod_that_is_in_another_cluster) {
@@ -287,6 +334,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, bundle_offers_recovery_of_an_outdated_node_only_without_a_majority);
     tcase_add_test(tcase, bundle_offers_a_restore_after_lost_files_only_without_a_majority);
     tcase_add_test(tcase, bundle_does_not_apply_beside_etcds_options);
+    tcase_add_test(tcase, link_is_the_cause_only_if_it_blocks_a_leader_of_this_cluster);
+    tcase_add_test(tcase, two_clusters_serve_only_if_this_one_has_a_leader);
+    tcase_add_test(tcase, awaited_node_gets_no_advice_for_members);
+    tcase_add_test(tcase, new_node_on_loopback_gets_a_valid_port);
 }
 
 CHECK_MAIN(add_tests)
