@@ -511,6 +511,7 @@ START_TEST(a_member_with_a_generated_id_is_named_after_its_host) {
     } cases[] = {{{.id = 1, .url = "http://node1:8001"}, "1"},
                  {{.id = 100000000, .url = "http://app_raftd_1:8001"}, "app_raftd_1"},
                  {{.id = 999999999, .url = "https://raftd-0.raftd"}, "raftd-0"},
+                 {{.id = 1000000000, .url = "http://chosen:8001"}, "1000000000"},
                  {{.id = 100000001, .url = "http://10.0.0.1:8001"}, "100000001"},
                  {{.id = 100000002, .url = "http://[fd00::1]:8001"}, "100000002"},
                  {{.id = 100000008, .url = "http://localhost:8001"}, "100000008"},
