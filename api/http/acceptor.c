@@ -354,9 +354,9 @@ static bool resolve_pending(struct acceptor *acceptor, struct pending *pending, 
     return true;
 }
 
-/* Returns true if the oldest pending connection was not idle, and has left the queue. One must be pending. */
+/* Returns true if the oldest pending connection was not idle, and has left the queue. */
 static bool resolve_oldest_pending(struct acceptor *acceptor) {
-    return resolve_pending(acceptor, acceptor->first, false);
+    return acceptor->first != NULL && resolve_pending(acceptor, acceptor->first, false);
 }
 
 /* Queues a connection until more bytes arrive. Uses edge-triggered epoll, because the peeked bytes stay in the socket and
