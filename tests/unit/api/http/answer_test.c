@@ -208,6 +208,11 @@ static bool holds_upload(void *context) {
     return account->requests >= UPLOAD_BYTES;
 }
 
+static void on_unexpected_drop(void *context, enum limit limit) {
+    (void)context;
+    ck_abort_msg("the account has dropped the waiting client for limit %d", (int)limit);
+}
+
 START_TEST(unfinished_upload_is_not_protected_like_a_response_that_is_being_read) {
     static const char upload[UPLOAD_BYTES];
     const size_t response_bytes = UPLOAD_BYTES / 4;
@@ -220,7 +225,7 @@ START_TEST(unfinished_upload_is_not_protected_like_a_response_that_is_being_read
     client_send(harness, uploader, upload, sizeof upload);
     harness_until(harness, holds_upload, account);
     account->size = account->used;
-    struct account_client *waiter = account_add_client(account, NULL, NULL);
+    struct account_client *waiter = account_add_client(account, on_unexpected_drop, NULL);
     struct charge unread = charge_open(waiter, CHARGE_RESPONSE);
     charge_set(&unread, 1);
     ck_assert(account_delays(waiter, response_bytes, harness->now_ms));
