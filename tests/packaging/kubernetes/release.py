@@ -13,9 +13,17 @@ from kubectl import ROOT, Client, PodsTest, run, wait_until
 CHART = os.path.join(ROOT, "server", "package", "chart")
 # Several releases must fit on two cores.
 BASE_VALUES = ["image.repository=raftd", "image.tag=latest", "image.pullPolicy=Never", "resources.requests.cpu=10m"]
+EVERYTHING = ["machine=etcd", "tls.certManager.issuerRef.name=authority", "backup.enabled=true", "backup.s3.path=bucket/folder",
+              "restore.id=1798969114", "restore.from=s3", "metrics.serviceMonitor.enabled=true", "metrics.prometheusRule.enabled=true",
+              "env.RAFTD_AUDIT_LOG=-", "env.PASSWORD.valueFrom.secretKeyRef.name=shop", "podLabels.tier=1", "extraHosts={db.example.com}"]
 FIRST_RELEASE = "243c962a"  # 1.0.0
 # No node can start with it, but the dry run before an upgrade does not see that.
 UNWRITABLE_PATH = "env.RAFTD_AUDIT_LOG=/etc/audit.log"
+
+
+def read(*path):
+    with open(os.path.join(ROOT, *path), encoding="utf-8") as file:
+        return file.read()
 
 
 def set_values(values):

@@ -8,11 +8,8 @@ import tempfile
 import unittest
 
 from kubectl import ROOT, run
-from release import CHART, set_values
+from release import CHART, EVERYTHING, read, set_values
 
-EVERYTHING = ["machine=etcd", "tls.certManager.issuerRef.name=authority", "backup.enabled=true", "backup.s3.path=bucket/folder",
-              "restore.id=1798969114", "restore.from=s3", "metrics.serviceMonitor.enabled=true", "metrics.prometheusRule.enabled=true",
-              "env.RAFTD_AUDIT_LOG=-", "env.PASSWORD.valueFrom.secretKeyRef.name=shop", "podLabels.tier=1", "extraHosts={db.example.com}"]
 REJECTED = {
     "image.repository=": "set image.repository",
     "image.repository=registry:5000/raftd:1.0": "put that into image.tag",
@@ -41,11 +38,6 @@ REJECTED = {
 
 def render(*values, name="raftd"):
     return run("helm", "template", name, CHART, "--namespace", "shop", *set_values(["image.repository=raftd", *values]))
-
-
-def read(*path):
-    with open(os.path.join(ROOT, *path), encoding="utf-8") as file:
-        return file.read()
 
 
 class RenderTest(unittest.TestCase):

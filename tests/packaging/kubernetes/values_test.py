@@ -12,8 +12,7 @@ import tempfile
 import unittest
 
 from kubectl import run
-from release import CHART, extract_first_chart, is_helm_3, set_values
-from render_test import EVERYTHING, read
+from release import CHART, EVERYTHING, extract_first_chart, is_helm_3, read, set_values
 
 # Python has no parser of YAML, so a second chart turns the objects into JSON.
 TO_JSON = """{{- $objects := list }}
