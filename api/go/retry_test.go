@@ -70,3 +70,26 @@ func TestTimeoutsAndPausesGrowWithEachRound(t *testing.T) {
 	}
 	equal(t, "the pauses are random", len(pauses) > 10, true)
 }
+
+func TestOnlyAVeryShortCallKeepsTheConnectionsOfASilentNode(t *testing.T) {
+	const justBegun = -time.Hour // The call stays young, however slow the test is.
+	for _, test := range []struct {
+		name      string
+		age, left time.Duration
+		kept      bool
+	}{
+		{"very short call", justBegun, 0, true},
+		{"longer call", minGrace, 0, false},
+		{"call that has time left", justBegun, time.Hour, false},
+	} {
+		db := connect(t, Config{URLs: []string{"http://a.invalid", "http://b.invalid"}})
+		begin := time.Now().Add(-test.age)
+		b := budget{instant{begin, toWallClock(begin)}, maxTimeout}
+		r := newRetry(scope{withTimeout(t, test.left), db.closed}, db.pool, b, 0)
+		silent := db.pool.nodes[0].Load()
+		r.node = silent
+		r.advance(connectionFailure(silent, errSilent, true))
+		equal(t, "connections are kept by a "+test.name, db.pool.nodes[0].Load() == silent, test.kept)
+		equal(t, "first node after a "+test.name, db.pool.first.Load(), 1)
+	}
+}
