@@ -39,8 +39,8 @@ class GoInstallTest(LoggedTest):
         self.assertEqual(result.returncode, 0, f"{script}\n{result.stdout}{result.stderr}")
         return result.stdout
 
-    def start_cluster(self, count):
-        rig = Rig(count)
+    def start_cluster(self, count, tokens=None):
+        rig = Rig(count, tokens=tokens)
         self.addCleanup(rig.close)
         self.environment["RAFTD_URLS"] = ",".join(rig.urls)
         return rig
@@ -108,6 +108,22 @@ class GoInstallTest(LoggedTest):
         first.send_signal(signal.SIGTERM)
         self.assertEqual(first.wait(DEADLINE), 0)
         self.assertGreater(min(wait_for(lambda: second_fences(8), "the second worker takes over")), fence)
+
+    def test_worker_resumes_when_its_revoked_token_is_valid_again(self):
+        [worker] = find_blocks("go", "docs/recipes.md", "A worker")
+        self.build(worker)
+        token = self.environment["RAFTD_TOKEN"] = "secret-token-of-the-worker"
+        rig = self.start_cluster(1, [f"write {token}"])
+        _, fences = self.start_worker("worker")
+        wait_for(lambda: fences(1), "the worker has the lock")
+
+        rig.set_tokens([])
+        wait_for(lambda: "unauthorized" in (self.folder / "worker").read_text(), "the worker reports the rejection")
+        # The worker could not release its lock. The deletion saves the wait for the expiry.
+        for command in [{"op": "delete", "key": "locks/job"}, {"op": "set", "key": "config/job", "value": {"threads": 8}}]:
+            self.assertEqual(rig.nodes[0].propose(command).status, 200)
+        rig.set_tokens([f"write {token}"])
+        wait_for(lambda: fences(8), "the worker has the new configuration")
 
 
 if __name__ == "__main__":
