@@ -1,10 +1,12 @@
 /* The ID, the profile and the cluster list that follow from a member's name and the initial cluster. */
 #include "server/bootstrap/named_member.h"
 #include "server/etcd_backup/import.h"
-#include "server/etcd_backup/import.h"
 #include "tests/support/check_main.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static struct storage_message message;
 
@@ -131,9 +133,47 @@ START_TEST(member_of_a_snapshot_takes_its_members_or_stops) {
 }
 END_TEST
 
+static const struct {
+    const char *peer_urls;
+    const char *list;
+    const char *listen_host;
+    bool waits;
+} founding_cases[] = {
+    {LOCAL, NULL, "localhost", false},      {"http://[::1]:2380", NULL, "127.0.0.1", false},
+    {LOCAL, NULL, "0.0.0.0", true},         {"http://a:1", NULL, "localhost", true},
+    {LOCAL, "a=" LOCAL, "localhost", true}, {"http://a:1", "a=http://a:1,b=http://b:1", "0.0.0.0", false},
+};
+
+START_TEST(sole_founder_waits_if_its_cluster_may_have_grown) {
+    static struct options options;
+    static struct restore_check check;
+    struct diagnostics diagnostics = {.descriptor = STDERR_FILENO};
+    struct storage *storage;
+    char directory[] = "/tmp/raftd-founder-XXXXXX";
+    ck_assert_ptr_nonnull(mkdtemp(directory));
+    ck_assert(prepare(&options, "a", founding_cases[_i].peer_urls, founding_cases[_i].list, NULL));
+    options.election_timeout_ms = 1000;
+    options.ports.count = 1;
+    struct listener *listener = &options.ports.listeners[0];
+    listener->kind = LISTENER_PEER;
+    snprintf(listener->host, sizeof listener->host, "%s", founding_cases[_i].listen_host);
+    ck_assert_int_eq(storage_open(directory, options.id, NULL, NULL, &storage, &message), STORAGE_OK);
+
+    const struct restore_request request = {.check = &check};
+    ck_assert_int_eq(named_member_start(&options, request, &storage, &diagnostics, &message), RESTORE_LEFT);
+    ck_assert_uint_eq(options.member.founding_delay_ms, founding_cases[_i].waits ? 2000 : 0);
+    storage_close(storage);
+    char command[64];
+    snprintf(command, sizeof command, "rm -r %s", directory);
+    ck_assert_int_eq(system(command), 0);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, member_of_a_snapshot_takes_its_members_or_stops, 0,
                         sizeof restore_cases / sizeof *restore_cases);
+    tcase_add_loop_test(tcase, sole_founder_waits_if_its_cluster_may_have_grown, 0,
+                        sizeof founding_cases / sizeof *founding_cases);
     tcase_add_test(tcase, ids_depend_on_the_token_and_the_urls_but_not_on_their_order);
     tcase_add_loop_test(tcase, invalid_option_is_named, 0, sizeof invalid_cases / sizeof *invalid_cases);
     tcase_add_test(tcase, list_has_at_most_as_many_members_as_a_cluster);
