@@ -159,29 +159,28 @@ static struct MHD_Response *respond_from(const struct answer_source *source, siz
     return MHD_create_response_from_callback(size, SOURCE_BLOCK_BYTES, read_source, sending, close_source);
 }
 
-/* Returns a response that announces no body. HTTP allows a 304 to have the length of the body that it omits, but common
- * clients then wait for those bytes. Before 1.0, libmicrohttpd cannot omit Content-Length, so it sends 0. */
-static struct MHD_Response *create_not_modified(void) {
+/* Returns a response with the fixed body, or with none. A 304 omits Content-Length, since common clients would wait for
+ * those bytes. Before 1.0, libmicrohttpd cannot omit it, and sends `size`. That is 0, except for a file that caches may
+ * keep: Squid would cut its copy to that length. */
+static struct MHD_Response *respond_from_fixed(const struct answer *answer) {
 #if MHD_VERSION >= 0x01000000
-    return MHD_create_response_empty(MHD_RF_HEAD_ONLY_RESPONSE);
-#else
-    return MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT);
+    if (answer->status == MHD_HTTP_NOT_MODIFIED) {
+        return MHD_create_response_empty(MHD_RF_HEAD_ONLY_RESPONSE);
+    }
 #endif
+    /* The library does not write to the body, although its parameter is not const. */
+    void *fixed = (void *)(uintptr_t)(answer->fixed_body != NULL ? answer->fixed_body : "");
+    return MHD_create_response_from_buffer(answer->size, fixed, MHD_RESPMEM_PERSISTENT);
 }
 
 static struct MHD_Response *respond(struct request *request, const struct answer *answer, const struct fields *fields) {
     struct MHD_Response *response;
-    if (answer->status == MHD_HTTP_NOT_MODIFIED) {
-        assert(answer->body == NULL && answer->source == NULL);
-        response = create_not_modified();
-    } else if (answer->source != NULL) {
+    if (answer->source != NULL) {
         response = respond_from(answer->source, answer->size, request);
     } else if (answer->body != NULL) {
         response = MHD_create_response_from_buffer(answer->size, answer->body, MHD_RESPMEM_MUST_FREE);
     } else {
-        /* The library does not write to the body, although its parameter is not const. */
-        void *fixed = (void *)(uintptr_t)(answer->fixed_body != NULL ? answer->fixed_body : "");
-        response = MHD_create_response_from_buffer(answer->size, fixed, MHD_RESPMEM_PERSISTENT);
+        response = respond_from_fixed(answer);
     }
     if (response == NULL) {
         out_of_memory();

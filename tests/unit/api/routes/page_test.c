@@ -47,14 +47,17 @@ START_TEST(a_file_that_has_not_changed_is_not_sent_again) {
     ck_assert_uint_eq(reply.status, 304);
     ck_assert(reply_has(&reply, "ETag", asset_find("/", 1)->etag));
     reply_free(&reply);
+    /* Squid takes a length in a 304 for that of its cached file, so it must be absent or right. */
+    char length[32];
+    snprintf(length, sizeof length, "%zu", (size_t)(asset_find("/", 1)->end - asset_find("/", 1)->begin));
     int client = client_open(harness);
     for (int i = 0; i < 2; i++) { /* And nothing follows that would be taken for the next answer. */
-        char text[256];
+        char text[512];
         snprintf(text, sizeof text, "GET / HTTP/1.1\r\nHost: localhost\r\n%s\r\n", field);
         client_send_text(harness, client, text);
         reply = client_read_head(harness, client);
         ck_assert_uint_eq(reply.status, 304);
-        ck_assert(!reply_announces_body(&reply));
+        ck_assert(reply_field(&reply, "Content-Length", text) == NULL || strcmp(text, length) == 0);
         reply_free(&reply);
     }
     close(client);
