@@ -41,21 +41,36 @@ The scripts remove the prefix for raftd (exec_raftd).
 - {name: RESTORE_FILE, value: {{ .Values.restore.file | default "" | quote }}}
 {{- end }}
 
+{{/* Prints a JSON object with the names that the installed StatefulSet has twice. It is empty without access to Kubernetes. */}}
+{{- define "raftd.repeatedEnv" -}}
+{{- $seen := dict }}
+{{- $repeated := dict }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "raftd.name" .) }}
+{{- range dig "spec" "template" "spec" "containers" list $installed }}
+{{- range eq .name "raftd" | ternary .env list }}
+{{- $_ := set (hasKey $seen .name | ternary $repeated $seen) .name true }}
+{{- end }}
+{{- end }}
+{{- toJson $repeated }}
+{{- end }}
+
 {{/*
-The variables of a node. Helm 4 rejects a container that has a name twice. Helm 3 uses the last entry, but deletes both if an
-upgrade removes one. So under Helm 3, a variable of the user that does the scripts no harm stays a second entry, as in 1.0.0.
+The variables of a node. Helm 4 rejects a new container that has a name twice. Helm 3 uses the last entry, but deletes both if an
+upgrade removes one, and so does Helm 4 in a release of Helm 3. So a variable of the user stays a second entry, as in 1.0.0,
+if it is one already. Under Helm 3, which may render without access to Kubernetes, it also does if it does the scripts no harm.
 */}}
 {{- define "raftd.nodeEnv" -}}
 {{- $env := .Values.env | default dict }}
 {{- $scheme := include "raftd.scheme" . }}
 {{- $tls := include "raftd.tlsPrefix" . }}
 {{- $mayRepeat := hasPrefix "v3." .Capabilities.HelmVersion.Version }}
+{{- $repeated := include "raftd.repeatedEnv" . | fromJson }}
 
 {{- $reserved := list }}
 {{- range $name, $own := dict "CLUSTER_NAME" (include "raftd.name" .) "CLUSTER_SCHEME" $scheme "POD_NAMESPACE" .Release.Namespace "POD_NAME" "" }}
 {{- $value := get $env $name }}
 {{- $isSame := or (eq (toString $value) $own) (and (hasPrefix "POD_" $name) (kindIs "map" $value)) }}
-{{- if not (and $mayRepeat $isSame) }}
+{{- if not (or (hasKey $repeated $name) (and $mayRepeat $isSame)) }}
 {{- $reserved = append $reserved $name }}
 {{- end }}
 {{- end }}
@@ -71,7 +86,7 @@ upgrade removes one. So under Helm 3, a variable of the user that does the scrip
 {{- include "raftd.scriptEnv" . }}
 - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 {{- range $name, $value := $defaults }}
-{{- if or $mayRepeat (not (hasKey $env $name)) }}
+{{- if or $mayRepeat (hasKey $repeated $name) (not (hasKey $env $name)) }}
 - {name: {{ $name }}, value: {{ quote $value }}}
 {{- end }}
 {{- end }}
