@@ -166,6 +166,18 @@ class ValuesTest(unittest.TestCase):
         names = [name for name, _ in list_variables(list_pods(self.render({"env": env}))["shop-raftd"])]
         self.assertEqual([names.count(name) for name in env], [2 if is_helm_3() else 1] * 3)
 
+    def test_an_upgrade_keeps_the_names_that_the_first_release_repeats(self):
+        env = {"POD_NAME": {"valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}, "CLUSTER_NAME": "$(HELM_RELEASE)-raftd", "MANAGED_BY": "us"}
+        [installed] = [found for found in self.render({"env": env}, chart=extract_first_chart(self.directory)) if found["kind"] == "StatefulSet"]
+        # `helm template` has no Kubernetes, so this copy of the chart looks the StatefulSet up in a file.
+        chart = pathlib.Path(shutil.copytree(CHART, os.path.join(self.directory, "upgrade")))
+        objects = {"apps/v1": {"StatefulSet": {installed["metadata"]["namespace"]: {"shop-raftd": installed}}}}
+        (chart / "objects.json").write_text(json.dumps(objects), encoding="utf-8")
+        template = re.sub(r"lookup (.*) }}", r'dig \1 dict (.Files.Get "objects.json" | fromJson) }}', read(CHART, "templates", "_env.tpl"))
+        (chart / "templates" / "_env.tpl").write_text(template, encoding="utf-8")
+        names = [name for name, _ in list_variables(list_pods(self.render({"env": {**env, "CLUSTER_SCHEME": "new"}}, chart=chart))["shop-raftd"])]
+        self.assertEqual([names.count(name) for name in [*env, "CLUSTER_SCHEME"]], [2, 2, 2, 1])
+
     def test_the_check_gets_the_options_but_needs_none_of_their_sources(self):
         source = {"valueFrom": {"secretKeyRef": {"name": "created-later", "key": "key"}}}
         check = list_pods(self.render({"env": {"RAFTD_HEARTBEAT": source, "RAFTD_SNAPSHOT_ENTRIES": 1000000, "PASSWORD": "secret"},
