@@ -139,13 +139,20 @@ class ValuesTest(unittest.TestCase):
             pods = list_pods(self.render({"image": image, "backup": {"enabled": True}}))
             self.assertEqual({container["image"] for pod in pods.values() for container in list_containers(pod)}, {expected})
 
-    def test_no_number_arrives_rounded(self):
+    def test_a_number_that_is_exact_or_in_quotes_keeps_its_digits(self):
         self.assertIn("write it in quotes", self.template("image: {tag: 1.10}").stderr)
-        for number in (1234567890123456789, -1234567890123456789, 2 ** 53 + 1):
-            self.assertIn("env.SEED is a number that Helm rounds", self.template({"env": {"SEED": number}}).stderr)
         objects = self.render({"env": {"A": 2 ** 53 - 1, "B": "1234567890123456789"}}, ["image.repository=raftd", "env.C=1234567890123456789"])
         self.assertEqual(list_variables(list_pods(objects)["shop-raftd"])[-3:],
                          [("A", str(2 ** 53 - 1)), ("B", "1234567890123456789"), ("C", "1234567890123456789")])
+
+    def test_a_rounded_number_is_accepted_as_in_the_first_release_but_gets_a_warning(self):
+        chart = pathlib.Path(shutil.copytree(CHART, os.path.join(self.directory, "notes")))  # `helm template` prints no notes.
+        (chart / "templates" / "notes.yaml").write_text('notes: {{ include "raftd/templates/NOTES.txt" . | toJson }}', encoding="utf-8")
+        objects = self.render({"env": {"EXACT": 2 ** 53 - 1, "LIMIT": 2 ** 63 - 1, "LOW": -2 ** 53 - 1, "TEXT": str(2 ** 63 - 1)}}, chart=chart)
+        [notes] = [found["notes"] for found in objects if "notes" in found]
+        self.assertEqual(re.findall(r"rounded env\.(\w+)", notes), ["LIMIT", "LOW"])
+        nodes = list_pods([found for found in objects if "kind" in found])["shop-raftd"]
+        self.assertIn(("LIMIT", "9223372036854776000"), list_variables(nodes))
 
     def test_no_variable_of_the_user_replaces_one_that_the_scripts_read(self):
         before = list_pods(self.render_everything({}))

@@ -54,13 +54,6 @@
 {{- fail "metrics.prometheusRule needs metrics.serviceMonitor, which sets the label job of its alerts" }}
 {{- end }}
 
-{{- /* Helm reads the numbers of a file and of --reuse-values as floats, which are exact only below 2^53. */}}
-{{- range $name, $value := $env }}
-{{- if and (kindIs "float64" $value) (or (ge $value 9007199254740992.0) (le $value -9007199254740992.0)) }}
-{{- fail (printf "env.%s is a number that Helm rounds: write it in quotes, or use --set-string" $name) }}
-{{- end }}
-{{- end }}
-
 {{- $owned := dict "MACHINE" "machine" "ALLOW_HOST" "extraHosts" "RESTORE" "restore" "TOKEN_FILE" "tokens" "TLS_CERT" "tls" "TLS_KEY" "tls" "TLS_CA" "tls" }}
 {{- range $option, $value := $owned }}
 {{- if hasKey $env (print "RAFTD_" $option) }}
