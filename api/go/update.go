@@ -68,7 +68,12 @@ func (u *update[T]) try(takesTurn bool) (value T, stored bool, err error) {
 	if value, err = u.change(old, modified != 0); err != nil {
 		return value, false, err
 	}
-	text, err := encode(value)
+	if err := checkNotBytes(value); err != nil {
+		return value, false, err
+	}
+	// Decoding has used the methods with a pointer receiver, as those of big.Int.
+	// Without a pointer, encoding would ignore them.
+	text, err := encode(&value)
 	if err != nil {
 		return value, false, err
 	}
