@@ -124,6 +124,7 @@ func (c call) send(req *request, result any) (*response, error) {
 			return nil, giveUp(f.toError(ErrRejected))
 		}
 		if r.canceled() {
+			r.abandon()
 			return nil, giveUp(r.endError())
 		}
 		c.scope.sleep(r.advance(f))

@@ -127,6 +127,39 @@ func TestCanceledWriteIsUnknownOnlyIfItWasSent(t *testing.T) {
 	equal(t, "late requests", len(r.requests("late")), 0)
 }
 
+func TestCanceledCallLeavesASilentNode(t *testing.T) {
+	lengthenAttempts(t)
+	r, _, _ := startNode(t)
+	db := connect(t, Config{URLs: []string{r.Proxied[0], r.URLs[0]}, Timeout: maxTimeout})
+	r.fault(staySilent)
+	canceled, cancel := context.WithCancel(ctx)
+	defer cancel()
+	read := start(func() error { return errorOf(db.Get(canceled, "first", nil)) })
+	r.awaitRequests("first", 1)
+	suspend(time.Second)
+	cancel()
+	wantError(t, receive(t, read), "canceled", ErrRejected, context.Canceled)
+	get(t, db, "next")
+	equal(t, "requests to the silent node", len(r.requests("next")), 0)
+}
+
+// newShortRetry returns the retry of a call that has just begun, however slow
+// the test is.
+func newShortRetry(t *testing.T) retry {
+	db := connect(t, Config{URLs: []string{"http://a.invalid", "http://b.invalid"}})
+	later := time.Now().Add(time.Hour)
+	r := newRetry(scope{ctx, db.closed}, db.pool, budget{instant{later, toWallClock(later)}, minGrace / 2}, 0)
+	_, err := r.next()
+	equal(t, "error", err, nil)
+	return r
+}
+
+func TestCallThatIsCanceledAtOnceStaysAtItsNode(t *testing.T) {
+	r := newShortRetry(t)
+	r.abandon()
+	equal(t, "first node", r.pool.first.Load(), 0)
+}
+
 func TestResponseThatArrivesSteadilyIsCutOffOnlyByTheTimeout(t *testing.T) {
 	t.Parallel()
 	r, db, direct := startNode(t)

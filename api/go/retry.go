@@ -164,6 +164,15 @@ func (r *retry) advance(f *failure) time.Duration {
 	return shorter(pause, r.budget.left())
 }
 
+// abandon makes later calls start at the next node, unless the call was canceled
+// at once. Otherwise callers that always cancel before an attempt times out
+// would never leave a silent node.
+func (r *retry) abandon() {
+	if r.budget.start.age() >= minGrace {
+		r.pool.leave(r.position)
+	}
+}
+
 // leaveSilentNode leaves the present node, whose attempt may have outlasted the
 // call. An earlier failure stays the cause.
 func (r *retry) leaveSilentNode() {
