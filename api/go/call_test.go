@@ -160,6 +160,13 @@ func TestCallThatIsCanceledAtOnceStaysAtItsNode(t *testing.T) {
 	equal(t, "first node", r.pool.first.Load(), 0)
 }
 
+func TestTimeoutOfAVeryShortCallKeepsTheConnections(t *testing.T) {
+	r := newShortRetry(t)
+	r.reserve = r.left() // The node has used up its part of the time.
+	r.advance(&failure{code: "timeout", status: 504})
+	equal(t, "the connections are kept", r.pool.nodes[0].Load() == r.node, true)
+}
+
 func TestResponseThatArrivesSteadilyIsCutOffOnlyByTheTimeout(t *testing.T) {
 	t.Parallel()
 	r, db, direct := startNode(t)

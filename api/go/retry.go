@@ -146,7 +146,7 @@ func (r *retry) advance(f *failure) time.Duration {
 	}
 	// New connections would add to an overload, and a node may well be slower
 	// than a very short call.
-	tooShort := r.left() <= 0 && r.budget.start.age() < minGrace
+	tooShort := r.left() <= r.reserve && r.budget.start.age() < minGrace
 	if f.status != http.StatusTooManyRequests && !tooShort {
 		r.pool.discard(r.position, r.node)
 	}
