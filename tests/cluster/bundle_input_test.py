@@ -1,0 +1,43 @@
+"""raftd-bundle with slips in its arguments and files, and in folders and shells as people set them up."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tarfile
+import tempfile
+import unittest
+
+from harness import ROOT
+
+COMMAND = ["dash", os.path.join(ROOT, "server", "package", "raftd-bundle")]
+
+
+class BundleInputTest(unittest.TestCase):
+    def setUp(self):
+        self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = self.work / "secrets"
+        self.folder.mkdir()
+        self.run_script("node1", "node2")
+
+    def run_script(self, *arguments, status=0, **variables):
+        done = subprocess.run([*COMMAND, *arguments], cwd=self.folder, env=os.environ | variables, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, status, done.stderr)
+        return done
+
+    def read_bundled(self, name):
+        with tarfile.open(self.folder / "node1.bundle") as archive:
+            return archive.extractfile(name).read().decode()
+
+    def test_a_token_is_revoked_in_the_target_of_a_link(self):
+        target = (self.folder / "tokens").rename(self.work / "tokens")
+        (self.folder / "tokens").symlink_to(target)
+        token = self.run_script("--token", "write", "shop").stdout.strip()
+        target.write_text("".join(line for line in target.read_text().splitlines(keepends=True) if "prometheus" not in line))
+        self.run_script()
+        self.assertNotIn("prometheus", self.read_bundled("tokens"))
+        self.assertIn(token, self.read_bundled("tokens"))
+
+
+if __name__ == "__main__":
+    unittest.main()
