@@ -38,6 +38,13 @@ class BundleInputTest(unittest.TestCase):
         self.assertNotIn("prometheus", self.read_bundled("tokens"))
         self.assertIn(token, self.read_bundled("tokens"))
 
+    def test_an_edit_during_a_run_is_kept(self):
+        tar = self.work / "tar"
+        tar.write_text(f'#!/bin/sh\nsed -i /prometheus/d {self.folder}/tokens\nexec {shutil.which("tar")} "$@"\n')
+        tar.chmod(0o755)
+        self.run_script(PATH=f"{self.work}:{os.environ['PATH']}")
+        self.assertNotIn("prometheus", (self.folder / "tokens").read_text())
+
 
 if __name__ == "__main__":
     unittest.main()
