@@ -45,6 +45,9 @@ class BundleInputTest(unittest.TestCase):
         self.run_script(PATH=f"{self.work}:{os.environ['PATH']}")
         self.assertNotIn("prometheus", (self.folder / "tokens").read_text())
 
+    def test_cdpath_adds_nothing_to_a_new_token(self):
+        self.assertRegex(self.run_script("--token", "write", "shop", CDPATH=".:/usr").stdout, "^[0-9a-f]{32}\n$")
+
 
 if __name__ == "__main__":
     unittest.main()
