@@ -48,6 +48,15 @@ class BundleInputTest(unittest.TestCase):
     def test_cdpath_adds_nothing_to_a_new_token(self):
         self.assertRegex(self.run_script("--token", "write", "shop", CDPATH=".:/usr").stdout, "^[0-9a-f]{32}\n$")
 
+    def test_no_option_takes_in_the_next_line(self):
+        for line in "# See C:\\raftd\\", "PASSWORD=secret\\", 'PASSWORD="secret', "PASSWORD = 'secret":
+            (self.folder / "options").write_text(f"\n{line}\nRAFTD_MACHINE=etcd\n")
+            self.assertIn("line 2 of the file options ends in", self.run_script(status=1).stderr)
+        text = """# A="b\nA=it's\nB="it's"\nC='\\'\nD=a="b\nE=$HOME `id` %h # text\n"""
+        (self.folder / "options").write_text(text)
+        self.run_script()
+        self.assertEqual(self.read_bundled("options"), text)
+
 
 if __name__ == "__main__":
     unittest.main()
