@@ -57,6 +57,11 @@ class BundleInputTest(unittest.TestCase):
         self.run_script()
         self.assertEqual(self.read_bundled("options"), text)
 
+    def test_an_edited_list_loses_no_node(self):
+        for line, cause in ("2 node3:8001", "two lines for node 2"), ("#3 node3:8001", "the line '#3 node3:8001' of the file nodes"):
+            (self.folder / "nodes").write_text(f"1 node1:8001\n2 node2:8001\n{line}\n")
+            self.assertIn(cause, self.run_script(status=1).stderr)
+
 
 if __name__ == "__main__":
     unittest.main()
