@@ -62,6 +62,12 @@ class BundleInputTest(unittest.TestCase):
             (self.folder / "nodes").write_text(f"1 node1:8001\n2 node2:8001\n{line}\n")
             self.assertIn(cause, self.run_script(status=1).stderr)
 
+    def test_a_stray_word_adds_no_node(self):
+        self.assertIn("Exit codes", self.run_script("help").stdout)
+        self.assertIn("'Cloud' follows --token", self.run_script("--token", "read", "Grafana", "Cloud", status=2).stderr)
+        self.run_script("--token", "read", "Grafana Cloud", "--name", "balancer")
+        self.assertEqual(self.read_bundled("nodes"), "1 node1:8001\n2 node2:8001\n")
+
 
 if __name__ == "__main__":
     unittest.main()
