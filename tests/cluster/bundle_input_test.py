@@ -68,6 +68,13 @@ class BundleInputTest(unittest.TestCase):
         self.run_script("--token", "read", "Grafana Cloud", "--name", "balancer")
         self.assertEqual(self.read_bundled("nodes"), "1 node1:8001\n2 node2:8001\n")
 
+    def test_a_new_token_has_a_name_that_nodes_accept(self):
+        for name in "Zo\u00eb", "n" * 65:
+            self.assertIn("up to 64 ASCII", self.run_script("--token", "read", name, status=2).stderr)
+        name = "$(id) `id` \\n %s 'a\" ".ljust(64, "n")
+        self.run_script("--token", "read", name)
+        self.assertIn(f"  {name}\n", self.read_bundled("tokens"))
+
 
 if __name__ == "__main__":
     unittest.main()
