@@ -75,6 +75,10 @@ class BundleInputTest(unittest.TestCase):
         self.run_script("--token", "read", name)
         self.assertIn(f"  {name}\n", self.read_bundled("tokens"))
 
+    def test_an_address_may_begin_with_a_colon(self):
+        self.run_script("::1")
+        self.assertTrue((self.folder / "--1.bundle").exists())
+
 
 if __name__ == "__main__":
     unittest.main()
