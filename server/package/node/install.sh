@@ -189,6 +189,9 @@ needs_new_directory() {
 check_start() {
     local status=0 output advice
     load_environment "$work/default"
+    [[ -n ${environment[RAFTD_ID]:-} ]] || # systemd skips the whole file if a value is not UTF-8.
+        fail "systemd cannot read the bundle's options, so nothing was changed" \
+            "Save the file options in your folder of secrets as UTF-8, and run raftd-bundle again."
     check_empty_node_waits
     if [[ ! -d $backups ]]; then
         has_created_backups=true

@@ -1,4 +1,4 @@
-"""Clusters that differ from the guide's: other state machines and addresses, and one that is run by hand."""
+"""Clusters that differ from the guide's: other state machines, addresses and input, and one that is run by hand."""
 
 import re
 import unittest
@@ -83,6 +83,16 @@ class AddressesTest(FleetTest):
         addresses = [self.get_address(host, self.subnet6) for host in HOSTS]
         self.create_on([f"[{addresses[0]}]:9001", *addresses[1:]], [address.replace(":", "-") for address in addresses])
         self.assertEqual(list(self.list_voters().values()), [f"https://[{address}]:9001" for address in addresses])
+
+
+class InputTest(FleetTest):
+    def test_options_that_systemd_cannot_read(self):
+        node1, = self.add_machines("node1")
+        self.make_bundles()
+        for line in "GREETING=gr\u00fc\u00df\n".encode("latin-1"), "RAFTD_MACHINE=etcd\r\n".encode("utf-16-le"):
+            self.desk.write("options", b"RAFTD_AUDIT_LOG=-\n" + line)
+            self.make_bundles()
+            self.assert_refuses(node1, "raftd-node install -", "cannot read the bundle's options.*UTF-8", data=self.desk.read("node1.bundle"))
 
 
 class ByHandTest(FleetTest):
