@@ -253,7 +253,13 @@ write_files() {
 
 # -- The command --
 
-# A stopped node stays so: its data may belong to a cluster that a recovery or a restore has replaced.
+# Succeeds if the bundle is the installed one, as after a raftd-bundle that has failed or was forgotten.
+is_bundle_installed() {
+    [[ $(cat "$etc/node.pem" "$etc/tokens" 2>/dev/null) == "$(cat "$work/node.pem" "$work/tokens")" ]]
+}
+
+# update_member WAS_INSTALLED: a stopped node stays so, since its data may belong to a cluster that a recovery or a
+# restore has replaced.
 update_member() {
     if ! is_unit_active; then
         echo "Node $own_id has its bundle and its data, but is stopped. If the cluster was recovered or restored without it,"
@@ -261,13 +267,18 @@ update_member() {
         return
     fi
     systemctl reload raftd
-    echo "Node $own_id has its new certificate and tokens."
+    if $1; then
+        echo "Node $own_id had this bundle already. If you have edited the tokens or options since, first run raftd-bundle."
+    else
+        echo "Node $own_id has its new certificate and tokens."
+    fi
     if grep -qsxF "$(get_unit_property InvocationID)" "$restart_mark"; then
         echo "Its options have changed. On one machine at a time, run: systemctl restart raftd"
     fi
 }
 
 run_install() {
+    local was_installed=false
     unpack_bundle "$1"
     install -m 600 /dev/null "$work/default"
     print_options >"$work/default"
@@ -289,11 +300,12 @@ run_install() {
     fi
 
     [[ $(list_settings "$options") == "$(list_settings "$work/default")" ]] || get_unit_property InvocationID >"$restart_mark"
+    ! is_bundle_installed || was_installed=true
     write_files
     has_created_backups=false
     systemctl daemon-reload
     if has_data; then
-        update_member
+        update_member $was_installed
     else
         restart_unit
         echo "Node $own_id has its bundle, and no data. If it is new to a running cluster, it joins."

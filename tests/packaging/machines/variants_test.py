@@ -94,6 +94,17 @@ class InputTest(FleetTest):
             self.make_bundles()
             self.assert_refuses(node1, "raftd-node install -", "cannot read the bundle's options.*UTF-8", data=self.desk.read("node1.bundle"))
 
+    def test_an_unchanged_bundle_does_not_pass_for_a_revocation(self):
+        node1, _ = self.add_machines("node1", "node2")
+        self.make_bundles("node1 node2")
+        self.install("node1", "node2")
+        node1.run("raftd-node create")
+        self.desk.run("sed -i /^admin/d tokens")
+        self.assertIn("no admin token", self.desk.attempt("raftd-bundle").output)
+        self.assertIn("had this bundle already", self.install("node1"))
+        self.make_bundles("--token admin ops")
+        self.assertIn("has its new certificate and tokens", self.install("node1"))
+
 
 class ByHandTest(FleetTest):
     def follow(self, heading, *machines, edit=lambda block: block):
