@@ -197,7 +197,7 @@ check_start() {
         has_created_backups=true
         install -d -o raftd -g raftd -m 700 "$backups"
     fi
-    run_as_node "$work/default" raftd --dry-run --log-level warning --log-format text --data-dir "$1" --token-file "$work/tokens" \
+    run_as_node "$work/default" raftd --dry-run --data-dir "$1" --token-file "$work/tokens" \
         --tls-cert "$work/node.pem" --tls-key "$work/node.key" --tls-ca "$work/trusted.pem" || status=1
     output=$(<"$work/stderr")
     [[ -z $output ]] || echo "${output//"$work/"/}" >&2

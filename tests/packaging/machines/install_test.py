@@ -72,6 +72,8 @@ class InstallTest(FleetTest):
             (self.desk.read("node2.bundle"), "is for node2, whose address.*--yes"),
             (self.make_bundle("nowhere", "raftd-bundle 1=nowhere"), "does not resolve"),
             (self.make_bundle("node1", "echo RAFTD_MACHINE=etdc >>options; raftd-bundle"), "etdc.*would not start"),
+            (self.make_bundle("node1", "echo RAFTD_LOG_LEVEL=warn >>options; raftd-bundle"), "RAFTD_LOG_LEVEL.*would not start"),
+            (self.make_bundle("node1", "echo RAFTD_LOG_FORMAT=jsno >>options; raftd-bundle"), "RAFTD_LOG_FORMAT.*would not start"),
             (self.make_bundle("node1", "echo owner secret-of-sixteen >>tokens; raftd-bundle"), "line 4.*would not start"),
             (self.make_bundle("node1", "echo RAFTD_AUDIT_LOG=/srv/audit/log >>options; raftd-bundle"), "Read-only.*would not start"),
             (self.make_bundle("node1", "faketime -f +1d raftd-bundle"), "was written at.*clock shows"),
