@@ -12,7 +12,7 @@ from harness import ROOT, run_raftd
 
 SCRIPT = os.path.join(ROOT, "server", "package", "raftd-bundle")
 HOSTS = ("node1", "node2", "node3")
-TOOLS = "awk cat chmod cmp cp date grep iconv mkdir mv od openssl rm sed sort tar touch tr wc".split()
+TOOLS = "awk cat chmod cp date grep iconv mkdir mv od openssl rm sed sort tar touch tr wc".split()
 
 
 class BundleTest(unittest.TestCase):
@@ -82,6 +82,7 @@ class BundleTest(unittest.TestCase):
             (tools / tool).chmod(0o755)
         self.environment["PATH"] = str(tools)
         self.run_script(*HOSTS)
+        self.assertEqual(self.attempt().stderr, "")
         token = self.run_script("--token", "write", "shop", "--next-authority")
         self.assertRegex(token, "^[0-9a-f]{32}\n$")
         self.assertIn(f"write  {token.strip()}  shop\n", (self.unpack("node3") / "tokens").read_text())
