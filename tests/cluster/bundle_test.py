@@ -102,6 +102,30 @@ class BundleTest(unittest.TestCase):
         for name in "ca.key", "ca.pem", "tokens", "admin.token", "options":
             self.assertEqual(after[name], before[name])
 
+    def test_the_serial_rises_if_the_clock_stands_still_or_goes_back(self):
+        clock = self.work / "date"
+        self.environment["PATH"] = f"{self.work}:{os.environ['PATH']}"
+        for time, serial in (1700000000, 1700000000), (1700000000, 1700000001), (1600000000, 1700000002), (1800000000, 1800000000):
+            clock.write_text(f'#!/bin/sh\nexec {shutil.which("date")} -d @{time} "$@"\n')
+            clock.chmod(0o755)
+            self.run_script("node1", "node2")
+            self.assertIn(f"serial {serial}\n", (self.unpack("node1") / "manifest").read_text())
+
+    def test_secrets_that_were_copied_with_a_loose_mode_become_private(self):
+        self.run_script(*HOSTS)
+        secrets = [self.folder / "ca.key", self.folder / "tokens"]
+        for path in secrets:
+            path.chmod(0o666)
+        self.run_script()
+        self.assertEqual([path.stat().st_mode & 0o777 for path in secrets], [0o600, 0o600])
+
+    def test_any_file_of_a_cluster_prevents_new_secrets(self):
+        for name in "ca.key", "ca.pem", "next.key", "next.pem", "previous.pem", "tokens", "admin.token", "nodes":
+            with self.subTest(name):
+                self.folder = pathlib.Path(tempfile.mkdtemp(dir=self.work))
+                (self.folder / name).write_text("1 node1:8001\n")
+                self.assert_rejects(1, "which has other secrets", *HOSTS)
+
     def test_lost_files_are_never_made_again(self):
         self.run_script(*HOSTS)
         for name in "ca.key", "ca.pem", "tokens", "options":
