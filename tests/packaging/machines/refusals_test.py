@@ -2,8 +2,15 @@
 
 import unittest
 
-from fleet import HOSTS, FleetTest
+from fleet import HOSTS, PROMPT, FleetTest
 from harness import wait_for
+
+
+def confirm_after(command, host, change):
+    """Returns commands that run the command on a terminal, make the change on the host while its question is open, and reply yes."""
+    return f"""rm -f screen
+        {{ until grep -qs '{PROMPT.decode()}' screen; do sleep 0.05; done; runuser -u ops -- ssh -n {host} sudo {change} >&2; echo yes; }} |
+            script --quiet --flush --return --command '{command}' screen"""
 
 
 class RefusalsTest(FleetTest):
@@ -49,8 +56,23 @@ class RefusalsTest(FleetTest):
         node1.run("touch /var/lib/raftd-backups/old.snapshot")
         self.assert_refuses(node1, "raftd-node create", "has backups of an earlier cluster.*--yes")
         self.assert_refuses(node1, "raftd-node create", "nothing was changed", reply="no")
+        self.assert_refuses(node1, confirm_after("raftd-node create", "node3", "systemctl stop raftd"), "Type yes.*node 3 .* cannot be checked")
+        node3.run("systemctl start raftd")
         node1.run("raftd-node create", reply="yes")
         self.wait_for_health()
+
+    def check_grace_of_join(self, stopped):
+        """A wrong token keeps the node from being ready. The command's first pause corrects it, and lasts until the node is ready."""
+        stopped.run("sed -i.old 's/^peer .*/peer a-token-that-no-node-knows/' /etc/raftd/tokens; systemctl start raftd")
+        self.wait_for_output(self.desk, "raftd health --ready https://node2:8001 && raftd health --ready https://node3:8001 && echo both", "both")
+        self.assert_refuses(stopped, "raftd-node join", "This node is not ready.*--yes")
+        pid = stopped.get_pid()
+        self.assertIn("ready member already", stopped.run("""sleep() {
+                cp /etc/raftd/tokens.old /etc/raftd/tokens; systemctl reload raftd
+                until raftd health --ready https://localhost:8001 >/dev/null 2>&1; do command sleep 0.1; done
+            }
+            export -f sleep; raftd-node join"""))
+        self.assertEqual(stopped.get_pid(), pid)
 
     def test_a_running_cluster_is_not_created_restored_or_recovered(self):
         node1, node2, node3 = self.create_cluster()
@@ -74,6 +96,9 @@ class RefusalsTest(FleetTest):
         self.assert_refuses(node1, "raftd-node reset", "no terminal.*--yes")
         self.assert_refuses(node1, "raftd-node recover --yes", "cannot be read")
         node1.run("cat identity >/var/lib/raftd/identity")
+        self.assert_refuses(node1, confirm_after("raftd-node join", "node3", "systemctl stop raftd"), "Type yes.*only [01] of 3 voters are ready")
+        node3.run("systemctl start raftd")
+        self.check_grace_of_join(node1)
 
         node1.lose_disk()
         self.assert_no_cluster_begins("node2 is in a cluster already.*raftd-node join")
@@ -118,13 +143,20 @@ class RefusalsTest(FleetTest):
 
     def test_join_keeps_data_that_a_majority_needs(self):
         """Node 2 is ready only thanks to node 1, which cannot be checked, because it has no admin token."""
-        node1, _, node3 = self.create_cluster()
-        node3.crash()
-        node1.run("sed -i.old /^admin/d /etc/raftd/tokens")
-        self.wait_for_output(node1, "raftctl --endpoints https://node1:8001 members", "the token is unknown")
-        self.wait_for_output(node1, "raftctl --endpoints https://node2:8001 put color blue", "OK")
-        self.assert_refuses(node1, "raftd-node join --yes", "only 1 of 3 voters are ready without this node")
-        node1.run("mv /etc/raftd/tokens.old /etc/raftd/tokens")
+        node1, node2, node3 = self.create_cluster()
+        node3.run("systemctl stop raftd")
+
+        def check_refusal(voters):
+            node1.run("sed -i.old /^admin/d /etc/raftd/tokens")
+            self.wait_for_output(node1, "raftctl --endpoints https://node1:8001 members", "the token is unknown")
+            self.wait_for_output(node1, "raftctl --endpoints https://node2:8001 put color blue", "OK")
+            self.assert_refuses(node1, "raftd-node join --yes", f"only 1 of {voters} voters are ready without this node")
+            node1.run("mv /etc/raftd/tokens.old /etc/raftd/tokens")
+        check_refusal(3)
+        self.wait_for_output(node1, "raftctl --endpoints https://node1:8001 members", "voter")
+        node1.run("raftctl members remove 3")
+        wait_for(lambda: "voter 3 " not in node2.run("raftd probe https://node2:8001"), "node 2 has the new list of voters")
+        check_refusal(2)
         self.assert_nothing_lost()
 
     def test_recover_needs_a_lost_majority_and_the_newest_log(self):
@@ -139,7 +171,8 @@ class RefusalsTest(FleetTest):
         self.assert_refuses(node1, "raftd-node recover", r"TWO clusters:\s+node3.*--yes")
 
         # Without a token in common, nodes 1 and 3 elect no leader.
-        node3.run("sed -i 's/^peer .*/peer a-token-that-no-node-knows/' /etc/raftd/tokens; systemctl start raftd")
+        node3.run("sed -i 's/^peer .*/peer a-token-that-no-node-knows/' /etc/raftd/tokens")
+        self.assert_refuses(node1, confirm_after("raftd-node recover", "node3", "systemctl start raftd"), "Type yes.*2 of 3 voters have their data")
         self.assert_refuses(node1, "raftd-node recover --yes", "2 of 3 voters have their data")
         self.assert_refuses(node3, "raftd-node recover --yes", "node1 has a newer log")
 
