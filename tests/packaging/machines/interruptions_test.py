@@ -1,9 +1,10 @@
-"""Kills each command of raftd-node before each of its effects in turn, and repeats it."""
+"""Kills each command of raftd-node before each of its effects in turn, and repeats it. Also interrupts the nodes' own work."""
 
 import itertools
 import unittest
 
 from fleet import HOSTS, FleetTest
+from harness import wait_for
 
 # bash runs this first. It sends $SIGNAL to the command before its effect number $EFFECT. An effect is a command that changes the
 # machine, or the wait for the cluster. Of the many renames and removals in a loop, only the first two count.
@@ -20,6 +21,10 @@ count_effect() {
 set -o functrace
 trap 'count_effect "$BASH_COMMAND"' DEBUG
 """
+
+
+def get_last_index(machine):
+    return int(machine.run("raftd probe https://localhost:8001 | sed -n 's/^last_index //p'"))
 
 
 class InterruptionsTest(FleetTest):
@@ -72,6 +77,19 @@ class InterruptionsTest(FleetTest):
         self.interrupt_everywhere(node3, "join --yes", prepare, self.wait_for_health)
         self.assert_nothing_lost()
 
+    def test_a_join_that_stalls_leaves_no_node_that_replaces_a_member_later(self):
+        _, _, node3 = self.create_cluster()
+        node3.run("sed -i.old 's/^peer .*/peer a-token-that-no-node-knows/' /etc/raftd/tokens")
+        node3.lose_disk()
+        self.wait_for_output(self.desk, "raftctl put color blue", "OK")
+        result = node3.attempt("raftd-node join")
+        self.assertIn("no progress for 30 s", result.output)
+        self.assertEqual(result.status, 1)
+        self.assertNotIn(b"RAFTD_REPLACE", node3.read(f"/proc/{node3.get_pid()}/environ"))
+        node3.run("cp /etc/raftd/tokens.old /etc/raftd/tokens; raftd-node join")
+        self.wait_for_health()
+        self.assert_nothing_lost()
+
     def test_restore(self):
         node1, node2, _ = self.prepare_machines()
         node1.run("raftd-node create")
@@ -93,6 +111,31 @@ class InterruptionsTest(FleetTest):
                 self.machines[host].run("raftd-node join --yes")
         self.interrupt_everywhere(node1, "recover --yes", prepare, check)
         self.assert_nothing_lost()
+
+    def test_recover_prefers_a_later_term_to_the_longer_log_of_a_former_leader(self):
+        """With its long timeout, node 1 leads without followers, and appends entries that are never committed."""
+        node1, node2, node3 = self.prepare_machines()
+        node1.run("raftd-node create; raftctl put color blue; echo RAFTD_ELECTION_TIMEOUT=10m >>/etc/default/raftd; systemctl restart raftd")
+        self.wait_for_health()
+        node1.run("raftctl transfer 1")
+        for machine in node2, node3:
+            machine.run("systemctl stop raftd")
+        long_index = get_last_index(node1) + 20
+
+        def has_long_log():
+            node1.run("for key in {1..20}; do raftctl --endpoints https://node1:8001 --timeout 1s put $key 1 & done; wait")
+            return get_last_index(node1) >= long_index
+        wait_for(has_long_log, "node 1 has appended the entries", 60)
+        node1.run("systemctl kill --signal KILL raftd; systemctl stop raftd")
+
+        for machine in node2, node3:
+            machine.run("systemctl start raftd")
+        self.wait_for_output(self.desk, "raftctl get color", "blue")
+        node2.lose_disk()
+        self.wait_for_output(node3, "raftd health --ready https://localhost:8001", " 503 ")
+        self.assertLess(get_last_index(node3), long_index)
+        self.assert_refuses(node1, "raftd-node recover --yes", "node3 has a newer log")
+        self.assert_refuses(node3, "raftd-node recover", r"TWO clusters:\s+node1.*--yes")
 
 
 if __name__ == "__main__":
