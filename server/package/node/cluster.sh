@@ -278,18 +278,32 @@ run_recover() {
 
 # -- reset --
 
+# Succeeds if the node, once empty, would add itself to a running cluster that it is no member of.
+would_join_as_new_member() {
+    probe_url "${environment[RAFTD_JOIN]}"
+    ${node[ready]} && ! lists_id "${node[voters]}${node[learners]}" "$own_id"
+}
+
+# A removed node must stay out, also after a reboot. It gets no more bundles, so it would accept revoked tokens.
 run_reset() {
     if has_bundle; then load_installed_bundle; else load_environment "$options"; fi
     probe_own_node
     if has_data; then
         confirm "This stops the node, and moves its data aside. Its cluster loses a member, and perhaps its majority."
-        move_data_aside
     fi
-    if has_bundle; then
+    if has_bundle && would_join_as_new_member; then
+        systemctl disable --quiet raftd
+    fi
+    ! has_data || move_data_aside
+    if ! has_bundle; then
+        stop_unit # Without the options of a bundle, the node would create a cluster of its own.
+        echo "The node has no data, and is stopped. Next: raftd-node install BUNDLE"
+    elif systemctl is-enabled --quiet raftd; then
         restart_unit
         echo "Node $own_id has no data, and waits for raftd-node create, restore or join."
     else
-        stop_unit # Without the options of a bundle, the node would create a cluster of its own.
-        echo "The node has no data, and is stopped. Next: raftd-node install BUNDLE"
+        stop_unit
+        echo "Node $own_id has no data. It stays stopped, because it was disabled, or is no member of the running cluster."
+        echo "To use it again, install its current bundle."
     fi
 }
