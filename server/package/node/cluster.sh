@@ -12,6 +12,14 @@ require_others_waiting() {
     done
 }
 
+# A running node whose log is gone has its state only in memory, and may be unable to save it when it stops.
+require_own_files() {
+    [[ ${own[state]} != running || -e $data/log.db ]] ||
+        fail "this node has lost its files, and may have the last copy of the data in its memory, so nothing was changed" \
+            "First save that copy: raftctl snapshot save FILE" \
+            "Then run systemctl stop raftd, and restore the file as in docs/backup.md, \"Restore a backup\"."
+}
+
 wait_for_cluster() {
     wait_for_voters "${!addresses[@]}" || fail_stalled
     print_cluster
@@ -230,6 +238,7 @@ check_recovery() {
     is_own_state_known || fail "the data of this node cannot be read: ${own[reason]}" \
         "If the node runs, stop it with systemctl stop raftd, and repeat this command. If its data is damaged, use another survivor."
     ! ${own[ready]} || fail "this node serves, so nothing was changed" "On each machine that is not a member, run: raftd-node join"
+    require_own_files
     ! is_sound_voter || holders=1
     silent=()
     for id in ${own[voters]} ${own[learners]}; do # The list may be older than the cluster's members.
@@ -289,6 +298,7 @@ run_reset() {
     if has_bundle; then load_installed_bundle; else load_environment "$options"; fi
     probe_own_node
     if has_data; then
+        require_own_files
         confirm "This stops the node, and moves its data aside. Its cluster loses a member, and perhaps its majority."
     fi
     if has_bundle && would_join_as_new_member; then

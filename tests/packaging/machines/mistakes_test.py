@@ -31,6 +31,17 @@ class MistakesTest(FleetTest):
         self.install("node3")
         self.wait_for_health()
 
+    def test_a_node_that_has_lost_its_files_is_not_stopped(self):
+        """Node 1 has the last copy in its memory."""
+        node1, node2 = self.create_idle_cluster("node1", "node2")
+        node1.run("raftctl transfer 1; rm -r /var/lib/raftd")
+        node2.lose_disk()
+        self.wait_for_output(node1, "raftd health --ready https://localhost:8001", " 503 ")
+        for command in "recover", "reset":
+            self.assert_refuses(node1, f"raftd-node {command} --yes", "lost its files.*raftctl snapshot save.*systemctl stop raftd")
+        node1.run("raftctl snapshot save last.snapshot; systemctl stop raftd; raftd-node reset --yes; raftd-node restore last.snapshot")
+        self.assertEqual(node2.run("raftctl get color"), "blue")
+
 
 if __name__ == "__main__":
     unittest.main()
