@@ -230,7 +230,8 @@ is_sound_voter() {
     [[ ${node[cluster]} == "${own[cluster]}" ]] && lists_id "${own[voters]}" "${node[id]}" && ! ${node[contradicted]}
 }
 
-# Fails if a recovery is not needed, or belongs on another node. Sets `silent` to the nodes that cannot be checked.
+# Fails if a recovery is not needed, or belongs on another node. Sets `silent` to the nodes that cannot be checked, and
+# adds the IDs of the others to the indexes of `responded`.
 check_recovery() {
     local id holders=0 voters
     probe_own_node
@@ -247,7 +248,7 @@ check_recovery() {
     for id in $(list_other_ids); do
         probe_node "$id"
         case ${node[state]} in
-        running) ;;
+        running) responded[id]=true ;;
         untrusted | unauthorized) fail_probe "$id" "nothing was changed" ;; # It runs, and may serve.
         *) silent+=("    $(get_host "$id"): ${node[reason]}") && continue ;;
         esac
@@ -266,8 +267,20 @@ is_only_voter() {
     [[ ${own[voters]} == "$own_id " ]]
 }
 
+# Another survivor may have passed the same checks meanwhile. Each stops its node before this one, so at most one goes on.
+require_no_other_recovery() {
+    local id
+    for id in "${!responded[@]}"; do
+        probe_node "$id"
+        if [[ ${node[state]} != running ]] || ${node[ready]}; then
+            fail "$(get_host "$id") has stopped or begun to serve, perhaps for a recovery of its own, so this node was not recovered" \
+                "Recover only one survivor. This node is stopped, and its data is unchanged."
+        fi
+    done
+}
+
 run_recover() {
-    local silent warning=()
+    local silent responded=() warning=()
     load_installed_bundle
     check_recovery
     if ! is_only_voter; then # Otherwise an interrupted recovery lacks only the start.
@@ -277,6 +290,7 @@ run_recover() {
         $is_confirmed || check_recovery # The question may have been open for long.
         save_data
         echo "Copied the data to $copy. Delete it once the cluster is healthy."
+        require_no_other_recovery
         raftd recover --yes --data-dir "$data" >/dev/null ||
             fail "the node was not recovered, and its data is unchanged" "To start it as before: systemctl start raftd"
     fi

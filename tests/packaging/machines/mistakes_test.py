@@ -4,6 +4,11 @@ import unittest
 
 from fleet import HOSTS, FleetTest
 
+# bash runs this first. It evaluates $ACTION just before the first command that begins with $STEP.
+HOOK = b"""set -o functrace
+trap '[[ $BASH_COMMAND != "$STEP"* || -n ${has_acted:-} ]] || { has_acted=true; eval "$ACTION"; }' DEBUG
+"""
+
 
 class MistakesTest(FleetTest):
     def create_idle_cluster(self, *hosts):
@@ -41,6 +46,22 @@ class MistakesTest(FleetTest):
             self.assert_refuses(node1, f"raftd-node {command} --yes", "lost its files.*raftctl snapshot save.*systemctl stop raftd")
         node1.run("raftctl snapshot save last.snapshot; systemctl stop raftd; raftd-node reset --yes; raftd-node restore last.snapshot")
         self.assertEqual(node2.run("raftctl get color"), "blue")
+
+    def test_recover_gives_way_to_a_recovery_on_another_survivor(self):
+        node1, _, node3, node4 = self.create_idle_cluster(*HOSTS, "node4")
+        node1.run("raftctl transfer 1")
+        for machine in node3, node4:
+            machine.run("systemctl stop raftd")
+        self.wait_for_output(node1, "raftd health --ready https://localhost:8001", " 503 ")
+        cluster = node1.run("raftd probe https://node1:8001 | grep ^cluster")
+
+        # A recovery on node 2 begins by stopping that node.
+        node1.write("hook", HOOK)
+        result = node1.attempt("BASH_ENV=hook STEP=save_data ACTION='runuser -u ops ssh node2 sudo systemctl stop raftd' raftd-node recover --yes")
+        self.assertIn("node2 has stopped or begun to serve", result.output)
+        self.assertEqual(result.status, 1)
+        self.assertEqual(node1.run("raftd probe --data-dir /var/lib/raftd | grep ^cluster"), cluster)
+        self.assertRegex(node1.run("raftd-node recover --yes"), r"TWO clusters:\s+node2")
 
 
 if __name__ == "__main__":
