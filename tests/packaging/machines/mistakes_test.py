@@ -2,6 +2,7 @@
 
 import unittest
 
+import manual
 from fleet import HOSTS, FleetTest
 
 # bash runs this first. It evaluates $ACTION just before the first command that begins with $STEP.
@@ -62,6 +63,15 @@ class MistakesTest(FleetTest):
         self.assertEqual(result.status, 1)
         self.assertEqual(node1.run("raftd probe --data-dir /var/lib/raftd | grep ^cluster"), cluster)
         self.assertRegex(node1.run("raftd-node recover --yes"), r"TWO clusters:\s+node2")
+
+    def test_a_reset_of_all_nodes_is_undone(self):
+        machines = self.create_idle_cluster("node1", "node2")
+        undo = manual.find_block(manual.page("docs/rare-failures.md", "Undo a reset"), "cp -a")
+        for machine in machines:
+            machine.run("rm -rf /var/lib/raftd.old.*; raftd-node reset --yes")
+        for machine in machines:
+            machine.run(undo.replace("/var/lib/raftd.old.NAME", machine.run("ls -d /var/lib/raftd.old.*")))
+        self.wait_for_output(self.desk, "raftctl get color", "blue")
 
 
 if __name__ == "__main__":
