@@ -40,7 +40,7 @@ class MistakesTest(FleetTest):
     def test_a_node_that_has_lost_its_files_is_not_stopped(self):
         """Node 1 has the last copy in its memory."""
         node1, node2 = self.create_idle_cluster("node1", "node2")
-        node1.run("raftctl transfer 1; rm -r /var/lib/raftd")
+        node1.run("until rm -rf /var/lib/raftd; do :; done")  # The node may write a lost file again meanwhile.
         node2.lose_disk()
         self.wait_for_output(node1, "raftd health --ready https://localhost:8001", " 503 ")
         for command in "recover", "reset":
@@ -49,11 +49,12 @@ class MistakesTest(FleetTest):
         self.assertEqual(node2.run("raftctl get color"), "blue")
 
     def test_recover_gives_way_to_a_recovery_on_another_survivor(self):
-        node1, _, node3, node4 = self.create_idle_cluster(*HOSTS, "node4")
+        node1, node2, node3, node4 = self.create_idle_cluster(*HOSTS, "node4")
         node1.run("raftctl transfer 1")
         for machine in node3, node4:
             machine.run("systemctl stop raftd")
-        self.wait_for_output(node1, "raftd health --ready https://localhost:8001", " 503 ")
+        for machine in node1, node2:
+            self.wait_for_output(machine, "raftd health --ready https://localhost:8001", " 503 ")
         cluster = node1.run("raftd probe https://node1:8001 | grep ^cluster")
 
         # A recovery on node 2 begins by stopping that node.
