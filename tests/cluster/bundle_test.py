@@ -98,7 +98,9 @@ class BundleTest(unittest.TestCase):
         self.assertEqual(self.read("nodes"), "2 node2:8001\n3 db3:8001\n4 node4:8001\n")
         self.assertEqual(sorted(name for name in after if name.endswith(".bundle")), ["db3.bundle", "node2.bundle", "node4.bundle"])
         self.assertNotEqual(after["node2.bundle"], before["node2.bundle"])
-        self.assertGreater(int(after["serial"]), int(before["serial"]))
+        earlier, serial = (int(line) for line in after["serial"].split())
+        self.assertEqual(earlier, int(before["serial"]))
+        self.assertGreater(serial, earlier)
         for name in "ca.key", "ca.pem", "tokens", "admin.token", "options":
             self.assertEqual(after[name], before[name])
 

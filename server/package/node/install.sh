@@ -73,11 +73,23 @@ print_digests() {
     compute_digest list_hosts "$work/node.pem"
 }
 
-# is_edited LISTER INSTALLED NEW: succeeds if the installed file has content that neither the new bundle nor the last one has.
+get_installed_serial() {
+    sed -n 's/^serial \([0-9]*\)$/\1/p' "$record/manifest" 2>/dev/null
+}
+
+# Succeeds if another copy of the folder of secrets wrote the installed bundle. The new one may then lack its changes.
+is_from_other_folder() {
+    local installed_serial
+    installed_serial=$(get_installed_serial) && ! grep -Eqx "(serial|earlier) $installed_serial" "$work/manifest"
+}
+
+# is_edited LISTER INSTALLED NEW: succeeds if the installed file has content that is neither the new bundle's, nor that of
+# an earlier bundle from the same folder.
 is_edited() {
     local digest
     digest=$(compute_digest "$1" "$2") || fail "$2 cannot be read"
-    [[ -n $("$1" "$2") && $digest != "$(compute_digest "$1" "$3")" ]] && ! grep -qsxF "$digest" "$record/digests"
+    [[ -n $("$1" "$2") && $digest != "$(compute_digest "$1" "$3")" ]] || return 1
+    is_from_other_folder || ! grep -qsxF "$digest" "$record/digests"
 }
 
 # -- Checks --
@@ -120,29 +132,33 @@ check_authority() {
 
 check_serial() {
     local installed_serial
-    installed_serial=$(sed -n 's/^serial \([0-9]*\)$/\1/p' "$record/manifest" 2>/dev/null) || return 0
+    installed_serial=$(get_installed_serial) || return 0
     [[ ${manifest[serial]} -ge $installed_serial ]] ||
         fail "this bundle is older than the installed one, and could bring back revoked tokens" \
             "Run raftd-bundle in the current folder of secrets, and install the new bundle."
 }
 
-# A bundle must not undo a change that was made on the machine, such as the revocation of a token.
+# A bundle must not undo a change that was made on the machine or in another folder, such as the revocation of a token.
 check_edits() {
-    local lost_hosts away="If the bundle is right, move the file away, and repeat this command."
+    local lost_hosts origin="by hand" away="If the bundle is right, move the file away, and repeat this command."
+    if is_from_other_folder; then
+        origin="from another copy of the folder of secrets"
+        away="Or use that other copy. $away"
+    fi
     ! is_edited list_settings "$etc/tokens" "$work/tokens" ||
-        fail "$etc/tokens was changed by hand, and differs from the bundle's tokens" \
+        fail "$etc/tokens was changed $origin, and differs from the bundle's tokens" \
             "Make the same change in the file tokens of your folder of secrets, and run raftd-bundle. To compare them:" \
             "    ssh $(get_host "$own_id") sudo cat $etc/tokens | diff - tokens" "$away"
     ! is_edited list_settings "$options" "$work/default" ||
-        fail "$options was changed by hand, and differs from the bundle's options" \
+        fail "$options was changed $origin, and differs from the bundle's options" \
             "$(comm -3 <(list_settings "$options") <(list_settings "$work/default") | sed 's/^\t/    only in the bundle: /; t; s/^/    only here: /')" \
             "Make the same change in the file options of your folder of secrets, and run raftd-bundle." "$away"
     ! is_edited list_authorities "$etc/ca.pem" "$work/trusted.pem" ||
-        fail "$etc/ca.pem was changed by hand, and differs from the bundle's authorities" \
+        fail "$etc/ca.pem was changed $origin, and differs from the bundle's authorities" \
             "Append the missing ones to ca.pem in your folder of secrets, and run raftd-bundle." "$away"
     lost_hosts=$(comm -23 <(list_hosts "$etc/node.pem") <(list_hosts "$work/node.pem"))
     [[ -z $lost_hosts ]] || ! is_edited list_hosts "$etc/node.pem" "$work/node.pem" ||
-        fail "$etc/node.pem was made by hand, and has names that the bundle's certificate lacks: ${lost_hosts//$'\n'/ }" \
+        fail "$etc/node.pem was made $origin, and has names that the bundle's certificate lacks: ${lost_hosts//$'\n'/ }" \
             "If clients use them, add each with raftd-bundle --name NAME." "$away"
 }
 

@@ -19,6 +19,19 @@ class MistakesTest(FleetTest):
         machines[0].run("raftd-node create; raftctl put color blue")
         return machines
 
+    def test_an_outdated_copy_of_the_folder_brings_no_revoked_token_back(self):
+        node1, = self.add_machines("node1")
+        self.make_bundles()
+        self.desk.run("raftd-bundle --token write shop; cp -a . ~/copy; sed -i '/ shop$/d' tokens; raftd-bundle")
+        self.install("node1")
+        self.desk.run("cd ~/copy; faketime -f +60 raftd-bundle")
+        self.assert_refuses(node1, "raftd-node install - --yes", "tokens was changed from another copy", data=self.desk.read("~/copy/node1.bundle"))
+
+        # Once the copy has caught up, it can take the place of a lost folder.
+        for edit in "sed -i '/ shop$/d' tokens", "raftd-bundle --token read reports":
+            self.desk.run(f"cd ~/copy; {edit}; raftd-bundle; ssh node1 sudo raftd-node install - <node1.bundle")
+        self.assertEqual(node1.read("/etc/raftd/tokens"), self.desk.read("~/copy/tokens"))
+
     def assert_stays_out_after_reset(self, machine):
         output = machine.run("raftd-node reset --yes")
         self.assertEqual(machine.attempt("systemctl is-active raftd || systemctl is-enabled raftd").output.split(), ["inactive", "disabled"])
