@@ -36,7 +36,7 @@ fail_copy() {
 check_space() {
     local needed available
     needed=$(du -sm "$data/" 2>/dev/null | cut -f 1) || true
-    available=$(df -m --output=avail "${data%/*}" | tail -n 1)
+    available=$(df --block-size=1M --output=avail "${data%/*}" | tail -n 1)
     ((${needed:-0} < available)) ||
         fail "a copy of the data needs $needed MiB, but ${data%/*} has $((available)) MiB free, so nothing was changed" "$1"
 }

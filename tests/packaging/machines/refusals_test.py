@@ -110,6 +110,9 @@ class RefusalsTest(FleetTest):
         node1, = self.add_machines("node1")
         node1.run("""systemctl stop raftd; mount -t tmpfs -o size=8m root /var/lib; mkdir /var/lib/raftd; mount -t tmpfs volume /var/lib/raftd
             systemctl start raftd; raftctl --timeout 60s put color blue""")
+        # The df of Rust's coreutils has no option -m.
+        node1.run("""mv /usr/bin/df /usr/bin/gnudf; echo 'for word; do [ "$word" != -m ] || exit 1; done; exec gnudf "$@"' >/usr/bin/df
+            chmod +x /usr/bin/df""")
         self.assert_refuses(node1, "raftd-node reset --yes", r"needs \d+ MiB, but /var/lib has 8 MiB free.*to another disk")
         node1.run("mount -o remount,size=1g /var/lib; raftd-node reset --yes; mountpoint /var/lib/raftd")
         self.assertIn("blue", node1.run("ls /var/lib/raftd; raftd replay --data-dir /var/lib/raftd.old.*"))
