@@ -70,7 +70,7 @@ check_whole_file() {
     local suffix
     for suffix in -wal -journal; do
         [[ $1 == - || ! -s $(realpath "$1")$suffix ]] || fail "$1 lacks the changes in $1$suffix, so nothing was changed" \
-            "Restore a copy from: sqlite3 $1 \"VACUUM INTO 'copy.db'\""
+            "Restore a copy from: sqlite3 ${1@Q} \"VACUUM INTO 'copy.db'\""
     done
 }
 

@@ -45,7 +45,7 @@ class StateMachinesTest(FleetTest):
         node1.run("raftctl snapshot export app.db; echo changes >app.db-wal")
         for machine in self.machines.values():
             machine.run("raftd-node reset --yes")
-        self.assert_refuses(node1, "raftd-node restore app.db", "lacks the changes in app.db-wal")
+        self.assert_refuses(node1, "raftd-node restore app.db", "lacks the changes in app.db-wal.*sqlite3 'app.db' ")
         self.assertIn("42", node1.run("rm app.db-wal; raftd-node restore app.db; raftctl sql 'SELECT id FROM colors'").splitlines()[-1])
 
     def test_the_service_of_the_tutorial(self):
