@@ -130,17 +130,21 @@ func TestCanceledWriteIsUnknownOnlyIfItWasSent(t *testing.T) {
 func TestCanceledCallLeavesASilentNode(t *testing.T) {
 	lengthenAttempts(t)
 	r, _, _ := startNode(t)
-	db := connect(t, Config{URLs: []string{r.Proxied[0], r.URLs[0]}, Timeout: maxTimeout})
-	r.fault(staySilent)
-	canceled, cancel := context.WithCancel(ctx)
-	defer cancel()
-	read := start(func() error { return errorOf(db.Get(canceled, "first", nil)) })
-	r.awaitRequests("first", 1)
-	suspend(time.Second)
-	cancel()
-	wantError(t, receive(t, read), "canceled", ErrRejected, context.Canceled)
-	get(t, db, "next")
-	equal(t, "requests to the silent node", len(r.requests("next")), 0)
+	r.fault(staySilent, always)
+	for key, call := range map[string]func(context.Context, *Client, string) error{
+		"fetched": func(ctx context.Context, c *Client, key string) error { return errorOf(c.Get(ctx, key, nil)) },
+		"watched": func(ctx context.Context, c *Client, key string) error { return c.Watch(ctx, key, ignore[Event]) },
+	} {
+		db := connect(t, Config{URLs: []string{r.Proxied[0], r.URLs[0]}, Timeout: maxTimeout})
+		canceled, cancel := context.WithCancel(ctx)
+		defer cancel()
+		result := start(func() error { return call(canceled, db, key) })
+		r.awaitRequests(key, 1)
+		suspend(time.Second)
+		cancel()
+		wantError(t, receive(t, result), "canceled", ErrRejected, context.Canceled)
+		equal(t, "first node after the key was "+key, db.pool.first.Load(), 1)
+	}
 }
 
 // newShortRetry returns the retry of a call that has just begun, however slow

@@ -55,6 +55,9 @@ func (s *stream) run(ctx context.Context) error {
 		// The end of the context shows no fault of a node that has served the
 		// stream.
 		if s.retry.canceled() || (s.established && ctx.Err() != nil) {
+			if !s.established {
+				s.retry.abandon()
+			}
 			return s.retry.endError()
 		}
 		if s.isFinal(f) {
