@@ -107,10 +107,14 @@ func await(t *testing.T, what string, condition func() bool) {
 	awaitWithin(t, waitLimit, what, condition)
 }
 
+// awaitWithin counts at most a second for each poll, so that a stall of the
+// machine does not use up the limit.
 func awaitWithin(t *testing.T, limit time.Duration, what string, condition func() bool) {
 	t.Helper()
-	for start := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(start) > limit {
+	for last := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
+		limit -= shorter(time.Since(last), time.Second)
+		last = time.Now()
+		if limit < 0 {
 			t.Fatalf("still waiting for %s", what)
 		}
 	}

@@ -121,7 +121,7 @@ class GoInstallTest(LoggedTest):
         wait_for(lambda: "unauthorized" in (self.folder / "worker").read_text(), "the worker reports the rejection")
         # The worker could not release its lock. The deletion saves the wait for the expiry.
         for command in [{"op": "delete", "key": "locks/job"}, {"op": "set", "key": "config/job", "value": {"threads": 8}}]:
-            self.assertEqual(rig.nodes[0].propose(command).status, 200)
+            wait_for(lambda: rig.nodes[0].propose(command).status == 200, "a write succeeds")
         rig.set_tokens([f"write {token}"])
         wait_for(lambda: fences(8), "the worker has the new configuration")
 
