@@ -176,6 +176,7 @@ class ValuesTest(unittest.TestCase):
     def test_an_upgrade_keeps_the_names_that_the_first_release_repeats(self):
         env = {"POD_NAME": {"valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}, "CLUSTER_NAME": "$(HELM_RELEASE)-raftd", "MANAGED_BY": "us"}
         [installed] = [found for found in self.render({"env": env}, chart=extract_first_chart(self.directory)) if found["kind"] == "StatefulSet"]
+        installed["spec"]["template"]["spec"]["containers"] += [{"name": "bare"}, {"name": "sidecar", "env": [{"name": "CLUSTER_SCHEME"}]}]
         # `helm template` has no Kubernetes, so this copy of the chart looks the StatefulSet up in a file.
         chart = pathlib.Path(shutil.copytree(CHART, os.path.join(self.directory, "upgrade")))
         objects = {"apps/v1": {"StatefulSet": {installed["metadata"]["namespace"]: {"shop-raftd": installed}}}}
