@@ -113,6 +113,12 @@ class BundleTest(unittest.TestCase):
             self.run_script("node1", "node2")
             self.assertIn(f"serial {serial}\n", (self.unpack("node1") / "manifest").read_text())
 
+    def test_the_list_of_serials_survives_a_merge_and_the_loss_of_its_last_line_end(self):
+        self.run_script("node1", "node2")
+        (self.folder / "serial").write_bytes(b"<<<<<<< HEAD\r\n9000000002\r\n=======\r\n9000000001\r\n>>>>>>> 1234567\r\n9000000000")
+        self.run_script()
+        self.assertEqual(self.read("serial"), "9000000000\n9000000001\n9000000002\n9000000003\n")
+
     def test_secrets_that_were_copied_with_a_loose_mode_become_private(self):
         self.run_script(*HOSTS)
         secrets = [self.folder / "ca.key", self.folder / "tokens"]
