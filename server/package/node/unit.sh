@@ -25,7 +25,7 @@ try_start() {
     systemctl is-enabled --quiet raftd || systemctl enable --quiet raftd
     ! run_with_progress describe_unit systemctl "$1" raftd 2>/dev/null || return 0
     journalctl --sync 2>/dev/null || true
-    journalctl --quiet --unit raftd --identifier raftd --since "@$began" --lines 10 --output cat >&2 || true
+    journalctl --quiet --unit raftd --identifier raftd --since "@$began" --output cat | tail -n 10 >&2 || true
     return 1
 }
 
