@@ -17,7 +17,8 @@ require_own_files() {
     [[ ${own[state]} != running || -e $data/log.db ]] ||
         fail "this node has lost its files, and may have the last copy of the data in its memory, so nothing was changed" \
             "First save that copy: raftctl snapshot save FILE" \
-            "Then run systemctl stop raftd, and restore the file as in docs/backup.md, \"Restore a backup\"."
+            "Then, if the other nodes serve, run: raftd-node join" \
+            "Otherwise run systemctl stop raftd, and restore the file as in docs/backup.md, \"Restore a backup\"."
 }
 
 wait_for_cluster() {
@@ -231,7 +232,7 @@ is_sound_voter() {
 }
 
 # Fails if a recovery is not needed, or belongs on another node. Sets `silent` to the nodes that cannot be checked, and
-# adds the IDs of the others to the indexes of `responded`.
+# records the cluster of each other one in `responded`, by ID.
 check_recovery() {
     local id holders=0 voters
     probe_own_node
@@ -248,7 +249,7 @@ check_recovery() {
     for id in $(list_other_ids); do
         probe_node "$id"
         case ${node[state]} in
-        running) responded[id]=true ;;
+        running) responded[id]=${node[cluster]} ;;
         untrusted | unauthorized) fail_probe "$id" "nothing was changed" ;; # It runs, and may serve.
         *) silent+=("    $(get_host "$id"): ${node[reason]}") && continue ;;
         esac
@@ -272,8 +273,8 @@ require_no_other_recovery() {
     local id
     for id in "${!responded[@]}"; do
         probe_node "$id"
-        if [[ ${node[state]} != running ]] || ${node[ready]}; then
-            fail "$(get_host "$id") has stopped or begun to serve, perhaps for a recovery of its own, so this node was not recovered" \
+        if [[ ${node[state]} != running || ${node[cluster]} != "${responded[id]}" ]] || ${node[ready]}; then
+            fail "$(get_host "$id") has stopped or changed its state, perhaps for a recovery of its own, so this node was not recovered" \
                 "Recover only one survivor. This node is stopped, and its data is unchanged."
         fi
     done

@@ -57,7 +57,7 @@ class MistakesTest(FleetTest):
         node2.lose_disk()
         self.wait_for_output(node1, "raftd health --ready https://localhost:8001", " 503 ")
         for command in "recover", "reset":
-            self.assert_refuses(node1, f"raftd-node {command} --yes", "lost its files.*raftctl snapshot save.*systemctl stop raftd")
+            self.assert_refuses(node1, f"raftd-node {command} --yes", "lost its files.*snapshot save.*raftd-node join.*systemctl stop raftd")
         node1.run("raftctl snapshot save last.snapshot; systemctl stop raftd; raftd-node reset --yes; raftd-node restore last.snapshot")
         self.assertEqual(node2.run("raftctl get color"), "blue")
 
@@ -70,13 +70,26 @@ class MistakesTest(FleetTest):
             self.wait_for_output(machine, "raftd health --ready https://localhost:8001", " 503 ")
         cluster = node1.run("raftd probe https://node1:8001 | grep ^cluster")
 
-        # A recovery on node 2 begins by stopping that node.
+        # A recovery on node 2 begins by stopping that node. After it, the node runs before it is ready; lost files keep it so.
         node1.write("hook", HOOK)
-        result = node1.attempt("BASH_ENV=hook STEP=save_data ACTION='runuser -u ops ssh node2 sudo systemctl stop raftd' raftd-node recover --yes")
-        self.assertIn("node2 has stopped or begun to serve", result.output)
-        self.assertEqual(result.status, 1)
-        self.assertEqual(node1.run("raftd probe --data-dir /var/lib/raftd | grep ^cluster"), cluster)
+        for action in "systemctl stop raftd", """raftd-node recover --yes; until rm -rf /var/lib/raftd; do :; done
+                                                 while raftd health --ready https://localhost:8001; do sleep 0.1; done""":
+            node2.write("/root/action", f"set -e; . /etc/raftd/client.env; {action}".encode())
+            node2.run("systemctl start raftd")
+            result = node1.attempt("BASH_ENV=hook STEP=save_data ACTION='runuser -u ops ssh node2 sudo bash /root/action' raftd-node recover --yes")
+            self.assertIn("node2 has stopped or", result.output)
+            self.assertEqual(result.status, 1)
+            self.assertEqual(node1.run("raftd probe --data-dir /var/lib/raftd | grep ^cluster"), cluster)
+        node2.crash()
         self.assertRegex(node1.run("raftd-node recover --yes"), r"TWO clusters:\s+node2")
+
+    def test_a_failed_start_shows_the_end_of_the_log(self):
+        node1, = self.add_machines("node1")
+        self.make_bundles()
+        self.install("node1")
+        node1.write("/etc/systemd/system/raftd.service.d/fail.conf",
+                    b"[Service]\nRestart=no\nSyslogIdentifier=raftd\nExecStart=\nExecStart=sh -c 'seq 30; echo the cause; exit 1'\n")
+        self.assertIn("the cause\nraftd-node: the node did not start", node1.attempt("systemctl daemon-reload; raftd-node reset").output)
 
     def test_a_reset_of_all_nodes_is_undone(self):
         machines = self.create_idle_cluster("node1", "node2")
