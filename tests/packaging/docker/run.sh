@@ -27,16 +27,15 @@ in_turn tests/packaging/docker/{scripts,env-file,guards,replica,single}.sh # The
 # They mostly wait, so they run side by side: those that need the ports 8001 to 8003, and those that take any.
 others=$(mktemp -d)
 trap 'rm -rf "$others"' EXIT
-in_turn tests/packaging/docker/{scale,etcd,jobs,auction,file}.sh tests/packaging/debian/systemd.sh >"$others/1" 2>&1 &
-first=$!
-{ in_turn tests/packaging/docker/resize.sh && with_compose_2 tests/packaging/docker/{resize,scale}.sh; } >"$others/2" 2>&1 &
-second=$!
-{ in_turn tests/packaging/docker/advice.sh && with_compose_2 tests/packaging/docker/advice.sh; } >"$others/3" 2>&1 &
-status=0
-in_turn tests/packaging/docker/{three,first-day,second,restore,host,page,image,tls,patroni}.sh || status=1
-with_compose_2 tests/packaging/docker/{first-day,second}.sh || status=1
-wait $first || status=1
-wait $second || status=1
-wait $! || status=1
+# A group marks its failure in a file, since bash may forget the status of a job that ended long ago.
+mark_failure() {
+    touch "$others/failed"
+}
+{ in_turn tests/packaging/docker/{scale,etcd,jobs,auction,file}.sh tests/packaging/debian/systemd.sh || mark_failure; } >"$others/1" 2>&1 &
+{ { in_turn tests/packaging/docker/resize.sh && with_compose_2 tests/packaging/docker/{resize,scale}.sh; } || mark_failure; } >"$others/2" 2>&1 &
+{ { in_turn tests/packaging/docker/advice.sh && with_compose_2 tests/packaging/docker/advice.sh; } || mark_failure; } >"$others/3" 2>&1 &
+in_turn tests/packaging/docker/{three,first-day,second,restore,host,page,image,tls,patroni}.sh || mark_failure
+with_compose_2 tests/packaging/docker/{first-day,second}.sh || mark_failure
+wait
 cat "$others"/*
-exit $status
+[ ! -e "$others/failed" ]
