@@ -268,7 +268,7 @@ is_only_voter() {
     [[ ${own[voters]} == "$own_id " ]]
 }
 
-# Another survivor may have passed the same checks meanwhile. Each stops its node before this one, so at most one goes on.
+# Another survivor may have passed the same checks meanwhile. Each stops its node before this check, so at most one goes on.
 require_no_other_recovery() {
     local id
     for id in "${!responded[@]}"; do
