@@ -1,7 +1,6 @@
 #include "server/raft/commit.h"
 
 #include "server/raft/quorum.h"
-#include "server/raft/replication.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -34,7 +33,7 @@ void commit_leader(struct raft *raft) {
         raft_trace(raft, true, "committed in own term=%" PRIu64 " index=%" PRIu64, raft->hard_state.term, majority);
     }
     advance(raft, majority);
-    replication_committed(raft);
+    commit_pacer_record_commit(&raft->commit_pacer, raft->now_ms);
 }
 
 void commit_restore(struct raft *raft, raft_index known) {

@@ -34,7 +34,6 @@ struct raft *raft_create(const struct raft_options *options, struct raft_hard_st
     configuration_init(&raft->configurations);
     raft->role = RAFT_FOLLOWER;
     raft->promise_until_ms = now_ms + options->heartbeat_ms * UINT64_C(3) / 2;
-    raft->commit_notice_due_ms = UINT64_MAX;
     output_init(&raft->output);
     election_restart_timer(raft);
     return raft;
@@ -111,7 +110,7 @@ uint64_t raft_next_deadline_ms(const struct raft *raft) {
             deadline = raft->transfer_deadline_ms;
         }
         deadline = raft->read_widen_ms < deadline ? raft->read_widen_ms : deadline;
-        return raft->commit_notice_due_ms < deadline ? raft->commit_notice_due_ms : deadline;
+        return raft->commit_pacer.pause_ms < deadline ? raft->commit_pacer.pause_ms : deadline;
     }
     uint64_t election_ms = election_next_ms(raft);
     return election_ms < deadline ? election_ms : deadline;

@@ -18,7 +18,6 @@ void raft_become_follower(struct raft *raft, raft_term term, raft_node_id leader
     bool was_leader = raft->role == RAFT_LEADER;
     raft->role = RAFT_FOLLOWER;
     if (was_leader) {
-        raft->commit_notice_due_ms = UINT64_MAX;
         read_index_fail(raft);
         transfer_end(raft);
         membership_end(raft);

@@ -2,6 +2,7 @@
 #ifndef RAFT_STATE_H
 #define RAFT_STATE_H
 
+#include "server/raft/commit_pacer.h"
 #include "server/raft/configuration.h"
 #include "server/raft/log.h"
 #include "server/raft/output.h"
@@ -57,8 +58,8 @@ struct raft {
     raft_index term_first_index;   /* The no-op of this leader's term. */
     raft_index snapshot_preferred; /* The index of raft_prefer_snapshot; 0: none. */
     uint64_t heartbeat_due_ms;
-    uint64_t commit_notice_due_ms; /* Tell idle followers of a commit then; UINT64_MAX: nothing to tell. */
-    struct read_waiting *reads;    /* Owned; oldest first. The first `reads_confirming` belong to the round under way. */
+    struct commit_pacer commit_pacer;
+    struct read_waiting *reads; /* Owned; oldest first. The first `reads_confirming` belong to the round under way. */
     size_t read_count;
     size_t read_capacity;
     size_t reads_confirming;
