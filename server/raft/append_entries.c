@@ -151,14 +151,15 @@ void append_entries_take_held(struct raft *raft) {
     }
 }
 
-/* Returns how long a request waits for its predecessor. Large requests share a slow link, and so arrive far apart. They
- * are also the most expensive to send again. */
+/* Returns how long a request waits for its predecessor, which may need many round trips to open a connection and to pass
+ * TCP's slow start. Large requests share a slow link, and so arrive even further apart. The wait delays no retransmission,
+ * because the leader finds a gap without the rejection. */
 static uint64_t hold_ms(const struct raft *raft, const struct raft_message *request) {
     uint64_t bytes = 0;
     for (size_t i = 0; i < request->append_entries.entry_count; i++) {
         bytes += request->append_entries.entries[i].size;
     }
-    return raft->options.heartbeat_ms + bytes / HOLD_BYTES_PER_MS;
+    return raft->options.election_timeout_ms + bytes / HOLD_BYTES_PER_MS;
 }
 
 void append_entries_receive(struct raft *raft, const struct raft_message *request) {
