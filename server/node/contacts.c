@@ -1,6 +1,7 @@
 #include "server/node/contacts.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/members/urls.h"
 #include "server/node/node_state.h"
 
@@ -32,7 +33,8 @@ void contacts_record_request(struct node *node, raft_node_id id) {
     struct contacts *contacts = node->contacts;
     if (contacts_find(contacts, id) == NULL) {
         contacts->list = memory_grow(contacts->list, &contacts->capacity, contacts->count + 1, sizeof *contacts->list);
-        contacts->list[contacts->count++] = (struct contact){.id = id, .responded_ms = node->now_ms};
+        contacts->list[contacts->count++] =
+            (struct contact){.id = id, .responded_ms = node->now_ms, .round_trip_us = UINT64_MAX};
     }
 }
 
@@ -210,11 +212,13 @@ size_t contacts_count_voters(const struct node *node, size_t *out_answering) {
     return count;
 }
 
-void contacts_answered(struct node *node, raft_node_id id) {
+void contacts_answered(struct node *node, raft_node_id id, uint64_t elapsed_us) {
     struct contact *contact = contacts_find(node->contacts, id);
     if (contact->silent) {
         say(node, DIAGNOSTICS_INFO, id, "answers again", "");
     }
+    /* A member that was silent may have moved further away. */
+    contact->round_trip_us = contact->silent ? elapsed_us : MIN(contact->round_trip_us, elapsed_us);
     contact->silent = false;
     contact->missed = false;
     contact->absent_number = 0;

@@ -35,6 +35,7 @@ struct contact {
     char why[CONTACTS_WHY_SIZE]; /* The reason in the last line that was logged. */
     uint64_t told_ms;            /* The time of that line. */
     uint64_t responded_ms;       /* The time of its last response, or else of the first request. */
+    uint64_t round_trip_us;      /* The time of the quickest request since it was last silent; UINT64_MAX: none yet. */
     uint64_t absent_number;      /* The node's number when a request last found it absent; 0 if it has responded since. */
     bool missed;                 /* A request of this node as the leader has failed while the member was silent. */
     bool noted;                  /* The value of `missed` that was last recorded as an event. */
@@ -85,8 +86,8 @@ bool contacts_is_anyone_silent(const struct node *node);
 bool contacts_is_absent(const struct node *node, raft_node_id id, uint64_t since);
 /* Returns the number of voters, and sets how many of them are not silent, including this node. */
 size_t contacts_count_voters(const struct node *node, size_t *out_answering);
-/* Record that a request has got a response, or has failed. `why` is a few words. */
-void contacts_answered(struct node *node, raft_node_id id);
+/* Record that a request has got a response after `elapsed_us`, or has failed. `why` is a few words. */
+void contacts_answered(struct node *node, raft_node_id id, uint64_t elapsed_us);
 void contacts_failed(struct node *node, raft_node_id id, const char *why);
 /* Finds the next member that has fallen silent or responds again, for the leader's events. Reports each change once.
  * Returns false if there is none. */

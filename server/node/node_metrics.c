@@ -73,7 +73,7 @@ void node_metrics_call_ended(struct node *node, const struct call *call, bool re
     size_t rpc = call->heartbeat ? (size_t)NODE_METRICS_HEARTBEAT : (size_t)call->kind;
     struct node_metrics_peer *peer = find_or_add_peer(node, call->to);
     if (responded) {
-        histogram_add(&peer->round_trips[rpc], node_metrics_now_us(node) - call->begun_us);
+        histogram_add(&peer->round_trips[rpc], call->elapsed_us);
     } else {
         peer->failed[rpc]++;
     }

@@ -15,6 +15,7 @@ struct call {
     uint64_t context;                               /* The caller's own number for a request that is not the core's. */
     uint64_t sent_ms;                               /* The time at which the request was sent. */
     uint64_t begun_us;                              /* 0 if the request is not timed (server/node/node_metrics). */
+    uint64_t elapsed_us;                            /* The time that the request took; 0 until it has ended. */
     bool heartbeat;                                 /* An AppendEntries without entries. */
     bool pre_vote;                                  /* A RequestVote that is a pre-vote. */
     bool is_connect;                                /* No request: see requests_in_flight_connect. */

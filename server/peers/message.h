@@ -114,8 +114,9 @@ struct message_install {
     raft_term term;                   /* The leader's. */
     struct storage_snapshot snapshot; /* Which file. */
     uint64_t offset;
-    bool done; /* The piece is the file's last one: it may be put into effect. */
-    bool mend; /* For a node whose state differs: also when its log has reached that far. */
+    bool done;  /* The piece is the file's last one: it may be put into effect. */
+    bool mend;  /* For a node whose state differs: also when its log has reached that far. */
+    bool ahead; /* Earlier chunks are in flight. If this one overtakes them, the receiver holds it. */
     const char *bytes;
     size_t size;           /* At most MESSAGE_CHUNK_BYTES_MAX. */
     struct buffer *buffer; /* What keeps the bytes alive; not counted. May be NULL when size is 0. */
@@ -254,6 +255,7 @@ struct message_answer {
         struct {
             uint64_t stored; /* Bytes of the file that are here, from its beginning. */
             bool installed;  /* All that the snapshot covers is in effect here, and on this disk. */
+            uint64_t window; /* Chunks that may be in flight to this node; 0 from a release that accepts only one. */
         } install;
     };
 };

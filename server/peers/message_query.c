@@ -19,11 +19,11 @@ void message_query_write(const struct message_request *request, char out_query[M
     int size = snprintf(out_query, MESSAGE_QUERY_SIZE,
                         "cluster_id=%s&from=%" PRIu64 "&from_incarnation=%s&to=%" PRIu64 "&to_incarnation=%s&round=%" PRIu64
                         "&term=%" PRIu64 "&snapshot_index=%" PRIu64 "&snapshot_term=%" PRIu64 "&length=%" PRIu64
-                        "&crc=%" PRIu32 "&offset=%" PRIu64 "&done=%s%s",
+                        "&crc=%" PRIu32 "&offset=%" PRIu64 "&done=%s%s%s",
                         address->cluster_id, address->from, address->from_incarnation, address->to, address->to_incarnation,
                         request->round, install->term, install->snapshot.id.index, install->snapshot.id.term,
                         install->snapshot.length, install->snapshot.crc, install->offset, install->done ? "true" : "false",
-                        install->mend ? "&mend=true" : "");
+                        install->mend ? "&mend=true" : "", install->ahead ? "&ahead=true" : "");
     assert(size > 0 && size < MESSAGE_QUERY_SIZE);
     (void)size;
 }
@@ -136,6 +136,7 @@ bool message_query_read(const char *query, size_t size, struct buffer *body, str
         {.name = "offset", .number = &install->offset, .maximum = RAFT_NUMBER_MAX},
         {.name = "done", .truth = &install->done},
         {.name = "mend", .truth = &install->mend, .optional = true},
+        {.name = "ahead", .truth = &install->ahead, .optional = true},
     };
     if (!read_pairs(query, size, parameters, MESSAGE_FIELD_COUNT(parameters), out_problem)) {
         return false;

@@ -8,6 +8,7 @@
 #include "server/node/node_state.h"
 #include "server/node/state_hold.h"
 #include "server/node/snapshots/restoring.h"
+#include "server/node/snapshots/snapshot_sends.h"
 #include "server/node/snapshots/snapshots.h"
 #include "server/node/state_differs.h"
 
@@ -16,9 +17,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+static void take(struct node *node, const struct snapshot_receipt_piece *piece);
+
 void snapshot_receipt_clear(struct snapshot_receipt *receipt) {
     for (size_t i = 0; i < receipt->count; i++) {
         buffer_release(receipt->pieces[i].install.buffer);
+    }
+    for (size_t i = 0; i < receipt->early_count; i++) {
+        buffer_release(receipt->early[i].piece.install.buffer);
     }
     free(receipt->pieces);
     *receipt = (struct snapshot_receipt){0};
@@ -29,6 +35,70 @@ static void report(const struct node *node, enum diagnostics_level level, const 
     level = level >= DIAGNOSTICS_WARNING ? node_log_level(node, level, what, why) : level;
     diagnostics_write(node->io.diagnostics, level, "snapshot", "of index %" PRIu64 " from the leader %s%s",
                       snapshot->id.index, what, why);
+}
+
+static void answer_piece(struct node *node, const struct snapshot_receipt_piece *piece, uint64_t stored, bool installed) {
+    struct message_answer answer;
+    node_init_response(node, MESSAGE_INSTALL_SNAPSHOT, piece->round, &answer);
+    answer.install.stored = stored;
+    answer.install.installed = installed;
+    answer.install.window = snapshot_window_limit(&node->options);
+    node_reply(node, piece->ticket, &answer);
+}
+
+static void refuse_piece(struct node *node, const struct snapshot_receipt_piece *piece, enum problem_code code,
+                         const char *detail) {
+    struct problem problem;
+    problem_set(&problem, code, false, "%s", detail);
+    node_reply_problem(node, piece->ticket, MESSAGE_INSTALL_SNAPSHOT, piece->round, &problem);
+}
+
+/* -- Early chunks -- */
+
+/* Holds a chunk that begins after the `stored` bytes. Returns false if it does not, or may not wait. */
+static bool hold_early_chunk(struct node *node, const struct snapshot_receipt_piece *piece, uint64_t stored) {
+    struct snapshot_receipt *receipt = node->snapshot_receipt;
+    if (!piece->install.ahead || piece->install.offset <= stored ||
+        receipt->early_count >= snapshot_window_limit(&node->options)) {
+        return false;
+    }
+    buffer_retain(piece->install.buffer);
+    receipt->early[receipt->early_count++] =
+        (struct snapshot_receipt_early){.piece = *piece, .deadline_ms = node->now_ms + SNAPSHOT_SENDS_CALL_MS};
+    return true;
+}
+
+/* The caller must release the chunk's buffer. */
+static struct snapshot_receipt_piece remove_early_chunk(struct snapshot_receipt *receipt, size_t at) {
+    const struct snapshot_receipt_piece piece = receipt->early[at].piece;
+    receipt->early[at] = receipt->early[--receipt->early_count];
+    return piece;
+}
+
+/* Takes the chunks of a file that no longer begin after its `stored` bytes. */
+static void resume_early_chunks(struct node *node, const struct storage_snapshot *snapshot, uint64_t stored) {
+    struct snapshot_receipt *receipt = node->snapshot_receipt;
+    for (size_t i = receipt->early_count; i > 0; i--) {
+        const struct message_install *install = &receipt->early[i - 1].piece.install;
+        if (snapshot_same(&install->snapshot, snapshot) && install->offset <= stored) {
+            const struct snapshot_receipt_piece piece = remove_early_chunk(receipt, i - 1);
+            take(node, &piece);
+            buffer_release(piece.install.buffer);
+        }
+    }
+}
+
+/* Rejects the chunks whose time or term is over, or with `all`, every one. */
+static void reject_early_chunks(struct node *node, bool all) {
+    struct snapshot_receipt *receipt = node->snapshot_receipt;
+    for (size_t i = receipt->early_count; i > 0; i--) {
+        const struct snapshot_receipt_early *early = &receipt->early[i - 1];
+        if (all || early->piece.install.term != raft_current_term(node->core) || node_is_due(node, early->deadline_ms)) {
+            const struct snapshot_receipt_piece piece = remove_early_chunk(receipt, i - 1);
+            refuse_piece(node, &piece, PROBLEM_NOT_READY, "an earlier chunk has not arrived");
+            buffer_release(piece.install.buffer);
+        }
+    }
 }
 
 /* -- Putting it into effect -- */
@@ -194,6 +264,7 @@ static void end_storing(struct node *node, const struct storage_snapshot *snapsh
 
 void snapshot_receipt_turn(struct node *node) {
     struct snapshot_receipt *receipt = node->snapshot_receipt;
+    reject_early_chunks(node, node->shutting_down);
     if (receipt->installing.length == 0 || receipt->begun || receipt->storing > 0) {
         return;
     }
@@ -254,21 +325,6 @@ static void store(void *context) {
                                               install->size, &storing->stored, &storing->message);
 }
 
-static void answer_piece(struct node *node, const struct snapshot_receipt_piece *piece, uint64_t stored, bool installed) {
-    struct message_answer answer;
-    node_init_response(node, MESSAGE_INSTALL_SNAPSHOT, piece->round, &answer);
-    answer.install.stored = stored;
-    answer.install.installed = installed;
-    node_reply(node, piece->ticket, &answer);
-}
-
-static void refuse_piece(struct node *node, const struct snapshot_receipt_piece *piece, enum problem_code code,
-                         const char *detail) {
-    struct problem problem;
-    problem_set(&problem, code, false, "%s", detail);
-    node_reply_problem(node, piece->ticket, MESSAGE_INSTALL_SNAPSHOT, piece->round, &problem);
-}
-
 /* It is for a state that differs, as this node's does, and has not been put into effect since its sender began. */
 static bool is_to_mend(const struct node *node, const struct message_install *install) {
     return install->mend && !fitness_is_usable(&node->fitness) &&
@@ -285,11 +341,12 @@ static void stored(void *context, bool ran) {
         snapshots_record_error(node, &storing->message);
         disk_space_explain(node, &storing->message);
         refuse_piece(node, piece, PROBLEM_STORAGE_FULL, storing->message.text);
-    } else {
+    } else if (!hold_early_chunk(node, piece, storing->stored)) {
         if (piece->install.done && storing->stored == piece->install.snapshot.length) {
             end_storing(node, &piece->install.snapshot, piece->install.term, is_to_mend(node, &piece->install));
         }
         answer_piece(node, piece, storing->stored, false);
+        resume_early_chunks(node, &piece->install.snapshot, storing->stored);
     }
     buffer_release(piece->install.buffer);
     node->snapshot_receipt->storing--;
@@ -368,6 +425,7 @@ void snapshot_receipt_judged(struct node *node, const struct raft_message *answe
     struct snapshot_receipt_piece piece = receipt->pieces[at];
     receipt->pieces[at] = receipt->pieces[--receipt->count];
     if (answer->install_answer.accepted) {
+        reject_early_chunks(node, piece.install.size == 0); /* With an empty chunk, the leader begins another attempt. */
         take(node, &piece);
     } else if (answer->term > piece.install.term) {
         answer_piece(node, &piece, 0, false); /* The later term is what it says; it is on disk. */

@@ -3,6 +3,8 @@
  *     a piece --- the consensus module takes it ---> stored on the short lane ---> answered
  *     the last one ---> checked and restored on the long lane ---> in effect, in one turn ---> on disk ---> "installed"
  *
+ * A chunk that has overtaken an earlier one waits in memory, without a response, until that one is stored.
+ *
  * Nothing of this holds up the log, reads or heartbeats. What has been stored stays over a restart, and the leader goes on
  * after it; another file starts over. Nothing takes effect but a whole file whose every byte was checked, and "installed"
  * is said only when the write that names it is done. One file is put into effect at a time, and that is never interrupted.
@@ -10,6 +12,7 @@
 #ifndef RAFTD_SNAPSHOT_RECEIPT_H
 #define RAFTD_SNAPSHOT_RECEIPT_H
 
+#include "server/node/snapshots/snapshot_window.h"
 #include "server/peers/message.h"
 
 struct node;
@@ -21,6 +24,12 @@ struct snapshot_receipt_piece {
     struct message_install install; /* One reference of its buffer. */
 };
 
+/* A chunk that waits for an earlier one. */
+struct snapshot_receipt_early {
+    struct snapshot_receipt_piece piece;
+    uint64_t deadline_ms; /* By then the leader has given up the earlier one. */
+};
+
 enum { SNAPSHOT_RECEIPT_HOLD_MS = 10000 /* The longest wait for `in_place_ms`. */ };
 
 struct snapshot_receipt {
@@ -28,6 +37,8 @@ struct snapshot_receipt {
     size_t count;
     size_t capacity;
     size_t storing; /* Pieces with jobs. */
+    size_t early_count;
+    struct snapshot_receipt_early early[SNAPSHOT_WINDOW_MAX];
     /* Whole, and on its way into effect; length 0: none. Begun when no piece is being stored any more. */
     struct storage_snapshot installing;
     bool begun;
@@ -55,7 +66,7 @@ void snapshot_receipt_clear(struct snapshot_receipt *receipt);
 void snapshot_receipt_receive(struct node *node, const struct message_request *request, uint64_t ticket);
 /* The consensus module's answer to it: RAFT_INSTALL_ANSWER. */
 void snapshot_receipt_judged(struct node *node, const struct raft_message *answer);
-/* Begins to install a file that is complete. */
+/* Rejects the early chunks that wait in vain, and begins to install a file that is complete. */
 void snapshot_receipt_turn(struct node *node);
 /* The turn's write, with this number, names the snapshot that took effect, if one did. */
 void snapshot_receipt_write_begun(struct node *node, const struct storage_write *write, uint64_t number);

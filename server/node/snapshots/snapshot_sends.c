@@ -2,6 +2,8 @@
 
 #include "server/base/invariant.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
+#include "server/node/contacts.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 #include "server/node/snapshots/snapshots.h"
@@ -12,7 +14,7 @@
 #include <stdlib.h>
 
 static void opened(struct node *node, const struct snapshot_sends_file *file, const char *why);
-static void piece_read(struct node *node, uint64_t serial, struct buffer *piece);
+static void piece_read(struct node *node, uint64_t serial, uint64_t offset, struct buffer *piece);
 
 /* -- Files. Each is opened once, which checks every byte, and is shared by all sends. -- */
 
@@ -123,7 +125,7 @@ static void on_piece_read(void *context, bool ran) {
     struct node *node = reading->node;
     struct buffer *piece = reading->bytes == NULL ? NULL : buffer_take(reading->bytes, reading->size);
     if (ran) {
-        piece_read(node, reading->serial, piece);
+        piece_read(node, reading->serial, reading->offset, piece);
     }
     buffer_release(piece);
     release_file(node, node->snapshot_sends, reading->file);
@@ -191,14 +193,21 @@ static void complain(const struct node *node, struct snapshot_send *send, const 
     }
 }
 
+/* Changes the state, and ignores the ends of all reads and requests in progress. */
+static void abandon_chunks(struct node *node, struct snapshot_send *send, enum snapshot_send_state state) {
+    send->state = state;
+    send->serial = node_new_number(node);
+    send->is_reading = false;
+    send->in_flight_count = 0;
+}
+
 /* Whoever wanted it asks again. What is still under way ends unheard. */
 static void fail(struct node *node, struct snapshot_send *send, const char *why) {
     report(node, DIAGNOSTICS_DEBUG, send, why);
     if (send->sent == NULL) {
         raft_send_failed(node->core, send->to, send->round);
     }
-    send->state = SNAPSHOT_SEND_IDLE;
-    send->serial = node_new_number(node);
+    abandon_chunks(node, send, SNAPSHOT_SEND_IDLE);
     node->work = true;
 }
 
@@ -210,11 +219,11 @@ static void make_due(struct node *node, raft_node_id to, raft_term term, raft_ro
         send = &sends->list[sends->count++];
         *send = (struct snapshot_send){.to = to, .began_ms = node->now_ms};
     }
-    send->state = SNAPSHOT_SEND_DUE;
+    abandon_chunks(node, send, SNAPSHOT_SEND_DUE);
     send->round = round;
     send->term = term;
     send->sent = sent;
-    send->serial = node_new_number(node);
+    send->window = (struct snapshot_window){0};
 }
 
 void snapshot_sends_begin(struct node *node, const struct raft_message *request) {
@@ -258,7 +267,7 @@ static bool choose(struct node *node, struct snapshot_send *send) {
     return true;
 }
 
-static void post(struct node *node, struct snapshot_send *send, struct buffer *buffer, uint64_t size) {
+static void post(struct node *node, struct snapshot_send *send, uint64_t offset, struct buffer *buffer) {
     const struct members_member *to = members_history_find(&node->members_history, send->to);
     if (to == NULL) {
         fail(node, send, "it is not a member any more");
@@ -274,7 +283,7 @@ static void post(struct node *node, struct snapshot_send *send, struct buffer *b
         return;
     }
     uint64_t length = send->file->snapshot.length;
-    uint64_t offset = send->stored;
+    uint64_t size = buffer == NULL ? 0 : buffer->size;
     struct message_request request;
     request.kind = MESSAGE_INSTALL_SNAPSHOT;
     request.round = 0;
@@ -284,42 +293,64 @@ static void post(struct node *node, struct snapshot_send *send, struct buffer *b
         .offset = offset,
         .done = offset + size == length,
         .mend = send->sent != NULL,
+        .ahead = offset > send->stored,
         .bytes = buffer == NULL ? NULL : buffer->data,
         .size = (size_t)size,
         .buffer = buffer,
     };
-    send->state = SNAPSHOT_SEND_POSTED;
-    send->expected = offset + size;
-    requests_in_flight_send(node, to, &request, send->serial, SNAPSHOT_SENDS_CALL_MS);
+    assert(send->in_flight_count < SNAPSHOT_WINDOW_MAX);
+    const uint64_t serial = node_new_number(node);
+    send->in_flight[send->in_flight_count++] = (struct snapshot_send_chunk){.serial = serial, .end = offset + size};
+    requests_in_flight_send(node, to, &request, serial, SNAPSHOT_SENDS_CALL_MS);
 }
 
-static void piece_read(struct node *node, uint64_t serial, struct buffer *piece) {
+static void post_probe(struct node *node, struct snapshot_send *send) {
+    send->state = SNAPSHOT_SEND_PROBING;
+    post(node, send, send->stored, NULL);
+}
+
+/* Returns true if the link, the follower's memory and this node's allow one more chunk. Each transfer may have one. */
+static bool has_capacity(const struct node *node, const struct snapshot_send *send) {
+    const size_t in_memory = requests_in_flight_count(node->requests_in_flight, MESSAGE_INSTALL_SNAPSHOT);
+    return send->in_flight_count == 0 || (send->in_flight_count < MIN(send->window.chunks, send->follower_window) &&
+                                          in_memory < snapshot_window_limit(&node->options));
+}
+
+static void read_next_chunk(struct node *node, struct snapshot_send *send) {
+    const uint64_t offset = MAX(send->next_offset, send->stored);
+    const uint64_t size = MIN(send->file->snapshot.length - offset, snapshot_window_chunk_bytes(&node->options));
+    if (size > 0 && !send->is_reading && has_capacity(node, send)) {
+        send->is_reading = true;
+        send->next_offset = offset + size;
+        read_file(node, send->file, send->serial, offset, (size_t)size);
+    }
+}
+
+static void piece_read(struct node *node, uint64_t serial, uint64_t offset, struct buffer *piece) {
     struct snapshot_send *send = find_serial(node, serial);
-    if (send == NULL || send->state != SNAPSHOT_SEND_READING) {
+    if (send == NULL) {
         return;
     }
+    assert(send->state == SNAPSHOT_SEND_STREAMING && send->is_reading);
     if (piece == NULL) {
         fail(node, send, "its file cannot be read");
         return;
     }
-    post(node, send, piece, piece->size);
+    send->is_reading = false;
+    post(node, send, offset, piece);
+    if (send->state == SNAPSHOT_SEND_STREAMING) {
+        read_next_chunk(node, send);
+    }
 }
 
-/* The follower has `stored` bytes: what comes after them? */
+/* Continues a transfer of which the follower lacks a part. */
 static void go_on(struct node *node, struct snapshot_send *send) {
-    const struct storage_snapshot *snapshot = &send->file->snapshot;
-    if (send->stored == snapshot->length) {
-        bool was_told = send->expected == snapshot->length;
-        send->state = SNAPSHOT_SEND_FINISHING;
-        send->ask_ms = node->now_ms + (was_told ? node->options.heartbeat_ms : 0);
-    } else if (send->file->reader == NULL) {
+    if (send->file->reader == NULL) {
         send->state = SNAPSHOT_SEND_OPENING;
         open_file(node, send->file);
     } else {
-        uint64_t left = snapshot->length - send->stored;
-        size_t most = node->options.piece_bytes != 0 ? node->options.piece_bytes : (size_t)MESSAGE_CHUNK_BYTES_MAX;
-        send->state = SNAPSHOT_SEND_READING;
-        read_file(node, send->file, send->serial, send->stored, left < most ? (size_t)left : most);
+        send->state = SNAPSHOT_SEND_STREAMING;
+        read_next_chunk(node, send);
     }
 }
 
@@ -357,9 +388,8 @@ static void end_as_installed(struct node *node, struct snapshot_send *send, raft
     char what[64];
     snprintf(what, sizeof what, "installed after %" PRIu64 " ms", node->now_ms - send->began_ms);
     report(node, DIAGNOSTICS_INFO, send, what);
-    send->state = SNAPSHOT_SEND_FOLLOWING;
+    abandon_chunks(node, send, SNAPSHOT_SEND_FOLLOWING);
     send->progress_ms = node->now_ms;
-    send->serial = node_new_number(node);
     let_go(node, send);
     if (send->sent != NULL) {
         send->sent(node, send->to, true);
@@ -379,12 +409,11 @@ static void tell_stored(const struct node *node, struct snapshot_send *send) {
     }
 }
 
-/* What came as an answer to a piece of the size that `expected` tells, or to a question. */
-static void stored_so_far(struct node *node, struct snapshot_send *send, uint64_t stored) {
+/* Handles the response to a chunk or probe that ends at `end`. The follower may have more than that, from a repeated
+ * chunk. And responses overtake each other, so an earlier one may have reported more. */
+static void stored_so_far(struct node *node, struct snapshot_send *send, uint64_t end, uint64_t stored) {
     uint64_t length = send->file->snapshot.length;
-    uint64_t before = send->stored;
-    bool question = send->expected == before;
-    if (stored > length || stored < before || (!question && stored != send->expected)) {
+    if (stored > length || stored < end) {
         /* A piece that was not the next one, or a file that was not what was sent and is gone. */
         fail(node, send, "was damaged in transit");
         return;
@@ -393,8 +422,8 @@ static void stored_so_far(struct node *node, struct snapshot_send *send, uint64_
         fail(node, send, "the log has since been compacted past it");
         return;
     }
-    send->stored = stored;
-    if (question && stored < length) {
+    send->stored = MAX(send->stored, stored);
+    if (send->state == SNAPSHOT_SEND_PROBING && stored < length) {
         tell_stored(node, send);
     }
     if (stored > send->most || stored == length) { /* Putting it into effect is progress as well. */
@@ -403,12 +432,31 @@ static void stored_so_far(struct node *node, struct snapshot_send *send, uint64_
         send->complained = false;
         raft_snapshot_progress(node->core, send->to);
     }
-    go_on(node, send);
+    if (stored < length) {
+        go_on(node, send);
+    } else { /* The follower begins to install the file when it gets a request that reaches its end. */
+        abandon_chunks(node, send, SNAPSHOT_SEND_FINISHING);
+        send->ask_ms = node->now_ms + (end == length ? node->options.heartbeat_ms : 0);
+    }
 }
 
-void snapshot_sends_answered(struct node *node, uint64_t serial, const struct message_answer *answer, const char *why) {
-    struct snapshot_send *send = find_serial(node, serial);
-    if (send == NULL || send->state != SNAPSHOT_SEND_POSTED) {
+/* Removes a request from those in flight. Returns false if it was abandoned. */
+static bool take_chunk(struct snapshot_send *send, uint64_t serial, uint64_t *out_end) {
+    for (size_t i = 0; i < send->in_flight_count; i++) {
+        if (send->in_flight[i].serial == serial) {
+            *out_end = send->in_flight[i].end;
+            send->in_flight[i] = send->in_flight[--send->in_flight_count];
+            return true;
+        }
+    }
+    return false;
+}
+
+void snapshot_sends_answered(struct node *node, const struct call *call, const struct message_answer *answer,
+                             const char *why) {
+    struct snapshot_send *send = find(node, call->to);
+    uint64_t end;
+    if (send == NULL || !take_chunk(send, call->context, &end)) {
         return;
     }
     node->work = true;
@@ -437,12 +485,17 @@ void snapshot_sends_answered(struct node *node, uint64_t serial, const struct me
                                            .to = node->options.id,
                                            .term = answer->term,
                                            .round = send->round};
-        send->state = SNAPSHOT_SEND_IDLE;
+        abandon_chunks(node, send, SNAPSHOT_SEND_IDLE);
         raft_receive(node->core, &later);
     } else if (answer->install.installed) {
         end_as_installed(node, send, answer->term);
     } else {
-        stored_so_far(node, send, answer->install.stored);
+        send->follower_window = answer->install.window;
+        if (send->state == SNAPSHOT_SEND_STREAMING) {
+            const uint64_t round_trip_us = contacts_find(node->contacts, send->to)->round_trip_us;
+            snapshot_window_record(&send->window, call->elapsed_us, round_trip_us, node->now_ms);
+        }
+        stored_so_far(node, send, end, answer->install.stored);
     }
 }
 
@@ -504,9 +557,10 @@ void snapshot_sends_turn(struct node *node) {
         struct snapshot_send *send = &sends->list[i];
         if (send->state == SNAPSHOT_SEND_DUE && choose(node, send)) {
             send->stored = 0; /* It says what it has: so much may have been lost with it. */
-            post(node, send, NULL, 0);
+            send->next_offset = 0;
+            post_probe(node, send);
         } else if (send->state == SNAPSHOT_SEND_FINISHING && node_is_due(node, send->ask_ms)) {
-            post(node, send, NULL, 0);
+            post_probe(node, send);
         }
     }
 }
@@ -534,13 +588,18 @@ int snapshot_sends_percent(const struct node *node, raft_node_id to) {
 
 /* Returns false if the transfer waits for a disk job or a response that will never come. */
 static bool can_proceed(const struct node *node, const struct snapshot_send *send) {
+    for (size_t i = 0; i < send->in_flight_count; i++) {
+        if (!requests_in_flight_has(node->requests_in_flight, MESSAGE_INSTALL_SNAPSHOT, send->in_flight[i].serial)) {
+            return false;
+        }
+    }
     switch (send->state) {
     case SNAPSHOT_SEND_OPENING:
         return send->file->opening;
-    case SNAPSHOT_SEND_READING:
-        return send->file->reader != NULL && send->file->uses > 1; /* The job has a use of its own. */
-    case SNAPSHOT_SEND_POSTED:
-        return requests_in_flight_has(node->requests_in_flight, MESSAGE_INSTALL_SNAPSHOT, send->serial);
+    case SNAPSHOT_SEND_PROBING:
+        return send->in_flight_count == 1;
+    case SNAPSHOT_SEND_STREAMING: /* A job has a use of its own. */
+        return send->is_reading ? send->file->reader != NULL && send->file->uses > 1 : send->in_flight_count > 0;
     default:
         return true;
     }

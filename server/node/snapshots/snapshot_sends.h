@@ -1,22 +1,24 @@
 /* Snapshots on their way to followers that need what the log no longer has (ch. 5, Figure 5.3): the leader's half.
  *
- *     due --- the follower says how much it has ---> opening ---> reading <---> posted
- *      ^                                                              | all of it
- *      |                                                              v
- *     idle <--- a piece fails or is refused ---                   finishing --- installed ---> following
+ *     due ---> probing --- the follower reports how much it has ---> opening ---> streaming
+ *      ^                                                                              | all of it
+ *      |                                                                              v
+ *     idle <--- a chunk fails or is rejected ---                  probing <---> finishing --- installed ---> following
  *
  * The consensus module asks for a transfer once; a failed one it asks for again with its next heartbeat, and that goes on
- * from what the follower has stored, also after the follower's death. One piece at a time is under way to each follower,
- * beside heartbeats and everything else. Who is there to receive it is found out before the file is opened; an open file is
- * checked once, shared by all transfers of it, and read by jobs.
+ * from what the follower has stored, also after the follower's death. Chunks travel beside heartbeats and everything else,
+ * several at a time on a distant link (snapshot_window.h). Who is there to receive it is found out before the file is
+ * opened; an open file is checked once, shared by all transfers of it, and read by jobs.
  *
  * Installed is not enough: the follower then needs the log after the snapshot. Both are kept until it has followed past it,
  * or has come no further for long, whether it answers or not: its disk may be full. */
 #ifndef RAFTD_SNAPSHOT_SENDS_H
 #define RAFTD_SNAPSHOT_SENDS_H
 
+#include "server/node/snapshots/snapshot_window.h"
 #include "server/peers/message.h"
 
+struct call;
 struct node;
 struct snapshot_file;
 
@@ -37,9 +39,9 @@ struct snapshot_sends_file {
 enum snapshot_send_state {
     SNAPSHOT_SEND_IDLE,      /* Waits to be asked for again. */
     SNAPSHOT_SEND_DUE,       /* Asked for; the follower must be asked what it has. */
+    SNAPSHOT_SEND_PROBING,   /* An empty chunk is in flight, which requests that. */
     SNAPSHOT_SEND_OPENING,   /* Its file is being opened. */
-    SNAPSHOT_SEND_READING,   /* The next piece comes from the disk. */
-    SNAPSHOT_SEND_POSTED,    /* A piece is on its way, perhaps an empty one. */
+    SNAPSHOT_SEND_STREAMING, /* Chunks are being read from the disk, or are in flight. */
     SNAPSHOT_SEND_FINISHING, /* It has everything and puts it into effect; to be asked again. */
     SNAPSHOT_SEND_FOLLOWING  /* Done; the log after it is kept. */
 };
@@ -47,6 +49,12 @@ enum snapshot_send_state {
 /* The end of one that snapshot_sends_mend began: it has been put into effect; or it is of no use there, and a newer one is
  * needed. */
 typedef void (*snapshot_sends_sent)(struct node *node, raft_node_id to, bool installed);
+
+/* A request without a response yet. */
+struct snapshot_send_chunk {
+    uint64_t serial;
+    uint64_t end; /* The offset after its last byte. */
+};
 
 struct snapshot_send {
     raft_node_id to;
@@ -57,7 +65,7 @@ struct snapshot_send {
     struct snapshot_sends_file *file; /* A use; NULL: none chosen. */
     raft_index index;                 /* Of the snapshot. */
     uint64_t stored;                  /* There. */
-    uint64_t expected;                /* Will be, when the piece on its way is. */
+    uint64_t next_offset;             /* The start of the next chunk to read. */
     uint64_t most;                    /* Of the file, that was ever there: what comes again is no progress. */
     uint64_t progress_ms;             /* When the follower first answered, or last came further; 0: it never answered. */
     uint64_t began_ms;                /* When it was first asked for, then when the follower first answered. */
@@ -65,6 +73,12 @@ struct snapshot_send {
     uint64_t told;                    /* Stored there when that was last reported, and one more. */
     bool complained;                  /* It was reported that it is refused. */
     snapshot_sends_sent sent;         /* Not asked for by the module: its receiver's state differs. Else NULL. */
+
+    bool is_reading; /* A job reads the next chunk. */
+    size_t in_flight_count;
+    struct snapshot_send_chunk in_flight[SNAPSHOT_WINDOW_MAX];
+    struct snapshot_window window;
+    uint64_t follower_window; /* The number of chunks in flight that the follower accepts. */
 };
 
 struct snapshot_sends {
@@ -85,8 +99,8 @@ void snapshot_sends_mend(struct node *node, raft_node_id to, raft_index index_mi
 /* Takes every transfer a step further, where there is one; after the turn's actions. */
 void snapshot_sends_turn(struct node *node);
 /* The end of a piece's call. `answer` is NULL unless answered; `why` says why. */
-void snapshot_sends_answered(struct node *node, uint64_t serial, const struct message_answer *answer, const char *why);
-/* UINT64_MAX: nothing is due by itself. */
+void snapshot_sends_answered(struct node *node, const struct call *call, const struct message_answer *answer,
+                             const char *why);
 
 /* The log after this index is still needed by somebody who gets a snapshot; UINT64_MAX: by nobody. */
 raft_index snapshot_sends_keep_after(const struct node *node);

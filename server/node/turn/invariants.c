@@ -68,7 +68,8 @@ const char *node_find_leftover(const struct node *node) {
         node->snapshot_requests->list.count > 0) {
         return "an operator's request";
     }
-    if (node->snapshot_receipt->count > 0 || node->snapshot_receipt->storing > 0) {
+    if (node->snapshot_receipt->count > 0 || node->snapshot_receipt->storing > 0 ||
+        node->snapshot_receipt->early_count > 0) {
         return "a chunk of a snapshot";
     }
     return NULL;

@@ -281,7 +281,7 @@ static void raft_call_ended(struct node *node, const struct call *call, const st
 static void note_contact(struct node *node, const struct call *call, const struct message_answer *answer, bool absent,
                          const char *why) {
     if (answer != NULL) {
-        contacts_answered(node, call->to);
+        contacts_answered(node, call->to, call->elapsed_us);
         links_on_response(node, call->to, answer);
     } else {
         contacts_failed(node, call->to, why);
@@ -319,7 +319,7 @@ static void dispatch_end(struct node *node, const struct call *call, enum transp
         break;
     case MESSAGE_INSTALL_SNAPSHOT: {
         bool absurd = answer != NULL && is_term_absurd(node, answer->term);
-        snapshot_sends_answered(node, call->context, absurd ? NULL : answer, absurd ? "an implausibly high term" : why);
+        snapshot_sends_answered(node, call, absurd ? NULL : answer, absurd ? "an implausibly high term" : why);
         break;
     }
     case MESSAGE_PROBE:
@@ -343,6 +343,7 @@ void node_answered(struct node *node, uint64_t token, enum transport_end end, co
         links_on_check_ended(node, &call, end != TRANSPORT_CONNECTED);
         return;
     }
+    call.elapsed_us = call.begun_us != 0 ? node_metrics_now_us(node) - call.begun_us : (node->now_ms - call.sent_ms) * 1000;
     node_metrics_call_ended(node, &call, answer != NULL);
     if (call.kind == MESSAGE_PROBE && call.to == 0) {
         peer_table_on_response(node, call.context, answer, why);

@@ -211,7 +211,7 @@ START_TEST(member_has_left_its_url_only_if_the_mover_has_recently_responded_ther
     if (!moves[_i].is_called_there) {
         contacts_prefer_listed(node, moved.id);
     }
-    contacts_answered(node, moved.id);
+    contacts_answered(node, moved.id, 0);
     pass_time(cluster, node, moves[_i].responded_ago_ms);
     ck_assert_uint_eq(contacts_gone(node, node_members(node), &moved), moves[_i].is_other_gone ? other + 1 : 0);
     cluster_destroy(cluster);
@@ -225,7 +225,7 @@ START_TEST(leader_takes_the_url_of_a_member_only_after_an_election_timeout_witho
     struct node *node = cluster_node(cluster, leader);
     const struct members_member moved = move_to_url_of(node, leader, other);
     contacts_prefer_listed(node, other + 1);
-    contacts_answered(node, other + 1);
+    contacts_answered(node, other + 1, 0);
     pass_time(cluster, node, ELECTION_MS - 1);
     ck_assert_uint_eq(contacts_gone(node, node_members(node), &moved), 0);
     pass_time(cluster, node, 1);
