@@ -181,7 +181,8 @@ static size_t count_requests(const struct reads *reads, bool lease) {
 static void request_from_leader(struct node *node, const struct members_member *leader, bool lease) {
     struct reads *reads = node->reads;
     uint64_t question = join_question(node, lease, false);
-    reads->requests[reads->request_count++] = (struct reads_request){question, lease, raft_commit_index(node->core)};
+    reads->requests[reads->request_count++] =
+        (struct reads_request){question, lease, raft_commit_index(node->core), raft_current_term(node->core)};
     struct message_request request;
     request.kind = MESSAGE_READ_INDEX;
     request.round = 0;
@@ -201,7 +202,8 @@ static void ask(struct node *node, bool lease) {
         return;
     }
     const struct members_member *leader = members_history_find(&node->members_history, node_leader(node));
-    if (leader != NULL && count_requests(reads, lease) < READS_REQUESTS_MAX && node_is_due(node, reads->retry_ms)) {
+    if (leader != NULL && count_requests(reads, lease) < READS_REQUESTS_MAX &&
+        (raft_current_term(node->core) != reads->retry_term || node_is_due(node, reads->retry_ms))) {
         request_from_leader(node, leader, lease);
     }
 }
@@ -286,10 +288,11 @@ static void end_index_request(struct node *node, uint64_t question, const struct
     assert(at < reads->request_count);
     const bool ok = response != NULL && response->problem.code == PROBLEM_NONE &&
                     contradiction_check_read(node, response, reads->requests[at].committed, reads->requests[at].lease);
-    reads->requests[at] = reads->requests[--reads->request_count];
     if (!ok) {
         reads->retry_ms = node->now_ms + node->options.heartbeat_ms / 2 + 1;
+        reads->retry_term = reads->requests[at].term;
     }
+    reads->requests[at] = reads->requests[--reads->request_count];
     settle(reads, question, ok, ok ? response->read_index : 0);
     node->work = true;
 }

@@ -57,6 +57,7 @@ struct reads_request {
     uint64_t question;
     bool lease;
     raft_index committed; /* The commit index when the request was sent. */
+    raft_term term;       /* The term in which the request was sent. */
 };
 
 /* A follower's request for a read index, to be passed to this node's consensus module. */
@@ -90,7 +91,8 @@ struct reads {
     size_t peer_capacity;
     struct reads_request requests[2 * READS_REQUESTS_MAX];
     size_t request_count;
-    uint64_t retry_ms; /* The earliest time for another request, after the leader has rejected one or was unreachable. */
+    uint64_t retry_ms;    /* The earliest time for another request, after the leader has rejected one or was unreachable. */
+    raft_term retry_term; /* The term of the request that has failed. `retry_ms` does not apply to a later leader. */
     struct query_forwards forwards;
     size_t peer_query_count; /* The number of queries in `list` that followers have forwarded. */
 };

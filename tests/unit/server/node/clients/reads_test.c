@@ -196,6 +196,22 @@ START_TEST(the_next_leader_is_asked_when_the_last_one_died_with_the_question) {
 }
 END_TEST
 
+/* The clock stands still. The request to the old leader fails before the transfer (`_i` 0), or is pending during it (1). */
+START_TEST(back_off_from_a_leader_ends_with_its_term) {
+    struct setting now = begin(1);
+    bool *fault = _i == 0 ? &now.cluster->refused[now.follower][now.leader] : &now.cluster->held[now.follower][now.leader];
+    *fault = true;
+    const struct client *client = cluster_get(now.cluster, now.follower);
+    cluster_settle(now.cluster);
+    ck_assert_uint_eq(client->answers, 0);
+    cluster_transfer(now.cluster, now.leader, now.third);
+    cluster_settle(now.cluster);
+    ck_assert_uint_eq(cluster_leader(now.cluster), now.third);
+    assert_result(client, "{\"found\":true,\"value\":1}");
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
 START_TEST(reads_of_one_turn_share_a_question_and_few_questions_are_out) {
     struct setting now = begin(13);
     now.cluster->held[now.follower][now.leader] = true;
@@ -522,6 +538,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_read_that_a_deposed_leader_could_not_confirm_is_confirmed_by_the_next);
     tcase_add_loop_test(tcase, a_question_that_gets_no_answer_is_asked_anew, 0, 3);
     tcase_add_test(tcase, the_next_leader_is_asked_when_the_last_one_died_with_the_question);
+    tcase_add_loop_test(tcase, back_off_from_a_leader_ends_with_its_term, 0, 2);
     tcase_add_test(tcase, reads_of_one_turn_share_a_question_and_few_questions_are_out);
     tcase_add_test(tcase, a_follower_reads_when_its_leader_reaches_nobody_else);
     tcase_add_test(tcase, under_the_lease_the_leader_answers_without_asking_anybody);
