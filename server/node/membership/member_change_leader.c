@@ -435,12 +435,16 @@ static bool is_suitable(const struct node *node, const struct members_member *me
     return problem_reject(out_problem, PROBLEM_CONFLICT, "%.128s: %s", member->url, text);
 }
 
-/* Begins the promotion once the learner is in sync. Nothing is in the log before, so a rejection is final. */
+/* Begins the promotion once the learner has responded after the client's request, and has all entries that were committed
+ * at that time. Nothing is in the log before, so a rejection is final. */
 static void check_learner(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     const raft_node_id id = change_subject(&lead->change)->id;
     const struct rules_progress progress = member_change_leader_progress(node, id);
-    if (rules_is_in_sync(&progress, lead->requested_ms, lead->commit_index)) {
+    /* Earlier responses do not count, because the learner may have stopped since. The round shows a response within the
+     * request's millisecond. The time shows one from a distant learner, whose heartbeat may not return in time. */
+    const bool has_responded = raft_has_responded(node->core, id, lead->round) || progress.contact_ms > lead->requested_ms;
+    if (has_responded && progress.match_index >= lead->commit_index) {
         lead->state = MEMBER_CHANGE_LEADER_BEGINNING;
         begin_change(node);
     } else if (!progress.is_responding ||
@@ -523,6 +527,7 @@ static void begin_probing(struct node *node) {
     lead->give_up_ms = node->now_ms + RAFT_CATCH_UP_SILENCE_MS;
     lead->requested_ms = node->now_ms;
     lead->commit_index = raft_commit_index(node->core);
+    lead->round = lead->change.if_in_sync ? raft_send_heartbeats(node->core) : 0;
 }
 
 /* -- Taking -- */

@@ -56,6 +56,7 @@ struct member_change_leader {
 
     uint64_t requested_ms;   /* When the probing began. */
     raft_index commit_index; /* The commit index at that time. */
+    raft_round round;        /* With `if_in_sync`, the first round of the heartbeats that the leader has sent then. */
 
     struct majority_check majority; /* The check before the next entry. */
 

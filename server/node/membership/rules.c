@@ -321,10 +321,6 @@ bool rules_may_change(const struct members *members, const struct members *await
            (change->kind == CHANGE_ADD && awaited != NULL && has_place(awaited, subject));
 }
 
-bool rules_is_in_sync(const struct rules_progress *progress, uint64_t requested_ms, raft_index commit_index) {
-    return progress->contact_ms > requested_ms && progress->match_index >= commit_index;
-}
-
 /* The promotion has its own rounds of catching up (§4.2.1), but it delays all other changes. It therefore starts only when
  * the bulk of the log has arrived. */
 bool rules_must_promote(const struct members_member *member, const struct rules_progress *progress) {

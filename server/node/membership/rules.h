@@ -109,9 +109,6 @@ struct rules_progress {
 };
 /* Returns true if the leader must start to promote the learner, without a client's request. */
 bool rules_must_promote(const struct members_member *member, const struct rules_progress *progress);
-/* Returns true if the learner has responded after a client's request to promote it, and has all entries that were committed
- * at that time. Earlier responses do not count, because it may have stopped since. */
-bool rules_is_in_sync(const struct rules_progress *progress, uint64_t requested_ms, raft_index commit_index);
 
 /* Returns true if a node must report `url`, because the configuration lists it at another one. */
 bool rules_must_move(const struct members_member *listed, const char *url, bool is_named);

@@ -192,6 +192,49 @@ START_TEST(learner_that_is_not_in_sync_is_not_promoted) {
 }
 END_TEST
 
+/* Returns two voters, of which node 1 leads, and a learner that has caught up. */
+static struct cluster *form_with_learner(void) {
+    struct cluster *cluster = form_named(3, 2);
+    client_await(cluster_transfer(cluster, 0, 0));
+    ck_assert_int_eq(reserve(cluster, 2, false), PROBLEM_NONE);
+    cluster_start(cluster, 2);
+    cluster_run(cluster, ELECTION_MS);
+    return cluster;
+}
+
+static struct client *promote_if_in_sync(struct cluster *cluster, size_t at) {
+    const struct change promotion = {
+        .kind = CHANGE_PROMOTE, .if_in_sync = true, .members = {.count = 1, .list = {{.id = 3}}}};
+    return members_change(cluster, at, &promotion, NODE_TIMEOUT_MAX_MS, true);
+}
+
+/* The clock stands still. `_i` is the node that gets the request. */
+START_TEST(promotion_waits_for_no_periodic_heartbeat) {
+    struct cluster *cluster = form_with_learner();
+    const struct client *client = promote_if_in_sync(cluster, (size_t)_i);
+    cluster_settle(cluster);
+    assert_result(client, "1,2,3");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static struct cluster_fate delay_learner(void *context, size_t from, size_t to, enum message_kind kind, bool is_answer) {
+    (void)context;
+    (void)kind;
+    (void)is_answer;
+    return (struct cluster_fate){.delay_ms = from == 2 || to == 2 ? MEMBER_CHANGE_LEADER_SYNC_MS / 2 : 0};
+}
+
+/* The leader's next heartbeat has to wait for those in flight. `_i` selects the moment within a round trip. */
+START_TEST(distant_learner_is_promoted) {
+    struct cluster *cluster = form_with_learner();
+    cluster->fate = delay_learner;
+    cluster_run(cluster, ELECTION_MS + ((uint64_t)_i * HEARTBEAT_MS));
+    assert_result(client_await(promote_if_in_sync(cluster, 0)), "1,2,3");
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(removed_reservation_admits_no_node) {
     struct cluster *cluster = form_named(2, 1);
     ck_assert_int_eq(reserve(cluster, 1, true), PROBLEM_NONE);
@@ -567,6 +610,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, claim_goes_to_the_url_that_has_responded);
     tcase_add_test(tcase, learner_stays_one_until_it_is_promoted);
     tcase_add_loop_test(tcase, learner_that_is_not_in_sync_is_not_promoted, 0, 3);
+    tcase_add_loop_test(tcase, promotion_waits_for_no_periodic_heartbeat, 0, 2);
+    tcase_add_loop_test(tcase, distant_learner_is_promoted, 0, 5);
     tcase_add_test(tcase, removed_reservation_admits_no_node);
     tcase_add_loop_test(tcase, node_that_no_client_added_stays_out, 0, 8);
     tcase_add_loop_test(tcase, only_a_member_is_replaced_and_only_at_its_url, 0, REPLACEMENTS);
