@@ -16,10 +16,19 @@
 enum { ANNOUNCEMENTS_BEFORE_LOG = 3 };
 enum { PLAIN_LINK_PROBE_MS = 2000 };
 
-static void on_request_done(void *context, const struct node_change_answer *response) {
+static void on_description_done(void *context, const struct node_change_answer *response) {
     struct reservations_request *request = context;
     (void)response; /* The configuration shows whether the change is still needed. */
     request->is_pending = false;
+}
+
+/* Only a failure delays the next promotion: after a success, it is that of another member. */
+static void on_promotion_done(void *context, const struct node_change_answer *response) {
+    struct reservations_request *request = context;
+    request->is_pending = false;
+    if (response->problem.code == PROBLEM_NONE) {
+        request->next_ms = 0;
+    }
 }
 
 static bool is_request_due(const struct node *node, const struct reservations_request *request) {
@@ -27,7 +36,7 @@ static bool is_request_due(const struct node *node, const struct reservations_re
 }
 
 static void request_change(struct node *node, struct reservations_request *request, enum change_kind kind,
-                           const struct members_member *subject) {
+                           const struct members_member *subject, node_change_done done) {
     struct change *change = memory_zalloc(sizeof *change);
     change->kind = kind;
     change->own = kind == CHANGE_DESCRIBE;
@@ -35,7 +44,7 @@ static void request_change(struct node *node, struct reservations_request *reque
     request->is_pending = true;
     request->next_ms = node->now_ms + node->options.election_timeout_ms;
     /* A promotion is not forwarded: the next leader decides by its own view of the member. */
-    node_change(node, change, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, change->own}, on_request_done, request);
+    node_change(node, change, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, change->own}, done, request);
     free(change);
 }
 
@@ -50,7 +59,7 @@ static void promote_learner(struct node *node) {
     for (size_t i = 0; i < members->count; i++) {
         const struct members_member *member = &members->list[i];
         if (member->wants_vote && has_caught_up(node, member) && is_request_due(node, request)) {
-            request_change(node, request, CHANGE_PROMOTE, &(struct members_member){.id = member->id});
+            request_change(node, request, CHANGE_PROMOTE, &(struct members_member){.id = member->id}, on_promotion_done);
         }
     }
 }
@@ -62,7 +71,7 @@ static void describe_self(struct node *node) {
     if (listed != NULL && rules_must_describe(listed, node->options.url, &node->options.profile) &&
         is_request_due(node, request)) {
         const struct members_member self = member_requests_self(node);
-        request_change(node, request, CHANGE_DESCRIBE, &self);
+        request_change(node, request, CHANGE_DESCRIBE, &self, on_description_done);
     }
 }
 

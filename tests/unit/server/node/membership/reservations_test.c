@@ -235,6 +235,45 @@ START_TEST(distant_learner_is_promoted) {
 }
 END_TEST
 
+static bool has_new_voter(struct cluster *cluster) {
+    return find_listed(cluster, 0, 1)->voter || find_listed(cluster, 0, 2)->voter;
+}
+
+/* Both learners catch up in the same instant. */
+START_TEST(promotion_does_not_delay_the_next_one) {
+    struct cluster *cluster = form_named(3, 1);
+    ck_assert_int_eq(reserve(cluster, 1, true), PROBLEM_NONE);
+    ck_assert_int_eq(reserve(cluster, 2, true), PROBLEM_NONE);
+    cluster_start(cluster, 1);
+    cluster_start(cluster, 2);
+    ck_assert(cluster_run_until(cluster, has_new_voter, ELECTION_MS));
+    assert_members(cluster, 0, "1,2,3");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The learner catches up just after the other voters have stopped, so the leader rejects each attempt at once. Without a
+ * pause, the cluster would not settle. */
+START_TEST(failed_promotion_is_repeated_after_a_pause) {
+    struct cluster *cluster = form_named(4, 3);
+    client_await(cluster_transfer(cluster, 0, 0));
+    ck_assert_int_eq(reserve(cluster, 3, true), PROBLEM_NONE);
+    cluster->held[0][3] = true;
+    cluster_start(cluster, 3);
+    cluster_settle(cluster);
+    cluster->held[0][3] = false;
+    cluster_run(cluster, HEARTBEAT_MS);
+    cluster_kill(cluster, 1);
+    cluster_kill(cluster, 2);
+    cluster_run(cluster, 3 * (uint64_t)HEARTBEAT_MS);
+    assert_members(cluster, 0, "1,2,3+4");
+    cluster_start(cluster, 1);
+    cluster_start(cluster, 2);
+    members_await(cluster, 0, "1,2,3,4");
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(removed_reservation_admits_no_node) {
     struct cluster *cluster = form_named(2, 1);
     ck_assert_int_eq(reserve(cluster, 1, true), PROBLEM_NONE);
@@ -612,6 +651,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, learner_that_is_not_in_sync_is_not_promoted, 0, 3);
     tcase_add_loop_test(tcase, promotion_waits_for_no_periodic_heartbeat, 0, 2);
     tcase_add_loop_test(tcase, distant_learner_is_promoted, 0, 5);
+    tcase_add_test(tcase, promotion_does_not_delay_the_next_one);
+    tcase_add_test(tcase, failed_promotion_is_repeated_after_a_pause);
     tcase_add_test(tcase, removed_reservation_admits_no_node);
     tcase_add_loop_test(tcase, node_that_no_client_added_stays_out, 0, 8);
     tcase_add_loop_test(tcase, only_a_member_is_replaced_and_only_at_its_url, 0, REPLACEMENTS);
