@@ -129,7 +129,7 @@ static void write_kind(const struct message_answer *answer, struct json_writer *
     case MESSAGE_INSTALL_SNAPSHOT:
         json_write_member_uint64(writer, "stored", answer->install.stored);
         json_write_member_bool(writer, "installed", answer->install.installed);
-        json_write_member_uint64(writer, "window", answer->install.window);
+        json_write_optional_uint64(writer, "window", answer->install.window);
         break;
     case MESSAGE_CHANGE:
         json_write_member_uint64(writer, "members_index", answer->change.index);
@@ -334,6 +334,7 @@ static bool read_kind(struct json_span value, struct head *head, struct message_
     case MESSAGE_INSTALL_SNAPSHOT:
         add_field(head, "stored", MESSAGE_FIELD_NUMBER, false, &answer->install.stored);
         add_field(head, "installed", MESSAGE_FIELD_BOOL, false, &answer->install.installed);
+        answer->install.window = 0;
         add_field(head, "window", MESSAGE_FIELD_NUMBER, true, &answer->install.window);
         return read_fields(value, head);
     case MESSAGE_CHANGE:

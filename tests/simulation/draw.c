@@ -110,6 +110,7 @@ static void draw_plan(struct simulation *simulation) {
     uint64_t late_ms = plan->slow ? LATE_MS : plan->heartbeat_ms / 2 * (pick(simulation, 4) == 0 ? 3 : 1);
     plan->election_ms = plan->heartbeat_ms * (uint32_t)(5 + pick(simulation, 6));
     plan->network_ms = pick(simulation, late_ms + 1);
+    plan->is_distant = simulation->options.seed % 3 == 1;
     plan->disk_ms = pick(simulation, late_ms + 1);
     bool fine = pick(simulation, 2) == 0 && !plan->slow; /* Faults and clients between two messages. */
     uint64_t fine_ms = plan->heartbeat_ms / 4 + pick(simulation, plan->heartbeat_ms);

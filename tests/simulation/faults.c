@@ -15,7 +15,9 @@ static struct cluster_fate fate(void *context, size_t from, size_t to, enum mess
         moments_handed_over(simulation, from);
     }
     const uint64_t *rate = simulation->plan.rate;
-    struct cluster_fate fate = {.delay_ms = draw(simulation, STREAM_NETWORK, simulation->plan.network_ms + 1)};
+    const uint64_t least_ms = simulation->plan.is_distant ? simulation->plan.network_ms / 2 : 0;
+    struct cluster_fate fate = {.delay_ms = least_ms +
+                                            draw(simulation, STREAM_NETWORK, simulation->plan.network_ms - least_ms + 1)};
     fate.lost = rate[FAULT_LOSS] > 0 && draw_fault(simulation, FAULT_LOSS, rate[FAULT_LOSS]);
     fate.doubled =
         !is_answer && rate[FAULT_DUPLICATION] > 0 && draw_fault(simulation, FAULT_DUPLICATION, rate[FAULT_DUPLICATION]);

@@ -230,6 +230,7 @@ struct plan {
     size_t actors;
     size_t keys;
     uint64_t network_ms; /* One way, at most. */
+    bool is_distant;     /* Messages take at least half of that, so several chunks of a snapshot are in flight. */
     uint64_t disk_ms;
     uint64_t trouble_ms;        /* Troubles last so long, some a little, some much longer. */
     bool formed;                /* The faults begin when the cluster is formed. */

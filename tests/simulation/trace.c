@@ -38,9 +38,9 @@ static void tell_request(void *context, const struct packet *packet, const struc
                  raft->append_entries.prev.term, raft->append_entries.leader_commit);
         break;
     case MESSAGE_INSTALL_SNAPSHOT:
-        snprintf(what, sizeof what, "term %" PRIu64 ", %zu bytes from %" PRIu64 " of snapshot %" PRIu64 "%s",
+        snprintf(what, sizeof what, "term %" PRIu64 ", %zu bytes from %" PRIu64 " of snapshot %" PRIu64 "%s%s",
                  request->install.term, request->install.size, request->install.offset, request->install.snapshot.id.index,
-                 request->install.done ? ", the last" : "");
+                 request->install.done ? ", the last" : "", request->install.ahead ? ", ahead" : "");
         break;
     case MESSAGE_PROPOSE:
         snprintf(what, sizeof what, "%zu commands for term %" PRIu64, request->propose.count, request->propose.term);

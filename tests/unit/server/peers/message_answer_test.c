@@ -283,6 +283,9 @@ START_TEST(how_much_of_a_snapshot_is_there_is_read) {
     struct message_answer answer = read_good(MESSAGE_INSTALL_SNAPSHOT, 200, good[MESSAGE_INSTALL_SNAPSHOT].text);
     ck_assert_uint_eq(answer.install.stored, 4096);
     ck_assert(answer.install.installed);
+    ck_assert_uint_eq(answer.install.window, 0);
+    answer = read_good(MESSAGE_INSTALL_SNAPSHOT, 200, "{" HEAD ",\"stored\":1,\"installed\":false,\"window\":16}");
+    ck_assert_uint_eq(answer.install.window, 16);
     assert_refused(MESSAGE_INSTALL_SNAPSHOT, 200, "{" HEAD ",\"installed\":true}");
     assert_refused(MESSAGE_INSTALL_SNAPSHOT, 200, "{" HEAD ",\"stored\":4096}");
     assert_refused(MESSAGE_INSTALL_SNAPSHOT, 200, "{" HEAD ",\"stored\":-1,\"installed\":true}");

@@ -203,6 +203,19 @@ START_TEST(a_snapshot_is_not_of_a_later_term_than_its_leader) {
 }
 END_TEST
 
+START_TEST(chunk_that_may_overtake_others_is_marked) {
+    struct message_request request;
+    struct problem problem;
+    ck_assert(reads(QUERY, 3, &request, &problem));
+    ck_assert(!request.install.ahead);
+    ck_assert(reads(QUERY "&ahead=true", 3, &request, &problem));
+    ck_assert(request.install.ahead);
+    char again[MESSAGE_QUERY_SIZE];
+    message_query_write(&request, again);
+    ck_assert_str_eq(again, QUERY "&ahead=true");
+}
+END_TEST
+
 START_TEST(a_piece_for_a_state_that_differs_says_so) {
     struct message_request request;
     struct problem problem;
@@ -222,6 +235,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_piece_for_a_state_that_differs_says_so);
+    tcase_add_test(tcase, chunk_that_may_overtake_others_is_marked);
     tcase_add_test(tcase, what_is_written_is_read_the_same);
     tcase_add_test(tcase, the_largest_fields_have_room);
     tcase_add_test(tcase, a_parameter_that_is_missing_or_malformed_is_named);

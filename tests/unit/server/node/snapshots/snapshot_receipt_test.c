@@ -450,6 +450,89 @@ START_TEST(holder_delays_the_installation_only_for_a_while) {
 }
 END_TEST
 
+/* Sends a chunk of ten bytes while earlier ones are in flight. */
+static struct packet *send_ahead(struct installing now, const struct storage_snapshot *snapshot, uint64_t offset,
+                                 const char *file) {
+    struct message_request request = piece_of(now, snapshot, offset, file + offset, 10);
+    request.install.ahead = true;
+    struct packet *packet = network_ask(now.cluster, now.sleeper, &request);
+    cluster_settle(now.cluster);
+    return packet;
+}
+
+START_TEST(early_chunks_get_their_responses_once_they_are_stored) {
+    struct installing now = begin_without_transfer(30);
+    const struct storage_snapshot snapshot = newest(now);
+    char *bytes = bytes_of(now, &snapshot);
+    const struct packet *fifth = send_ahead(now, &snapshot, 40, bytes);
+    const struct packet *third = send_ahead(now, &snapshot, 20, bytes);
+    const struct packet *second = send_ahead(now, &snapshot, 10, bytes);
+    ck_assert_int_eq(second->state, PACKET_ARRIVED);
+    ck_assert_uint_eq(give(now, &snapshot, 0, bytes, 10).install.stored, 10);
+    ck_assert_uint_eq(network_answer(second).install.stored, 20);
+    ck_assert_uint_eq(network_answer(third).install.stored, 30);
+    ck_assert_int_eq(fifth->state, PACKET_ARRIVED);
+    ck_assert_uint_eq(network_answer(send_ahead(now, &snapshot, 30, bytes)).install.stored, 40);
+    ck_assert_uint_eq(network_answer(fifth).install.stored, 50);
+    free(bytes);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(no_more_early_chunks_wait_than_the_announced_window) {
+    struct installing now = begin_without_transfer(31);
+    const struct storage_snapshot snapshot = newest(now);
+    char *bytes = bytes_of(now, &snapshot);
+    const uint64_t window = give(now, &snapshot, 0, NULL, 0).install.window;
+    ck_assert_uint_eq(window, SNAPSHOT_WINDOW_MAX);
+    for (uint64_t i = 1; i <= window; i++) {
+        ck_assert_int_eq(send_ahead(now, &snapshot, 10 * i, bytes)->state, PACKET_ARRIVED);
+    }
+    ck_assert_uint_eq(network_answer(send_ahead(now, &snapshot, 10 * (window + 1), bytes)).install.stored, 0);
+    free(bytes);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(early_chunk_of_another_file_is_not_resumed) {
+    struct installing now = begin_without_transfer(32);
+    const struct storage_snapshot snapshot = newest(now);
+    struct storage_snapshot other = snapshot;
+    other.crc++;
+    char *bytes = bytes_of(now, &snapshot);
+    send_ahead(now, &other, 10, bytes);
+    ck_assert_uint_eq(give(now, &snapshot, 0, bytes, 10).install.stored, 10);
+    ck_assert_uint_eq(give(now, &snapshot, 10, bytes + 10, 10).install.stored, 20);
+    free(bytes);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+enum { BY_TIMEOUT, BY_NEW_ATTEMPT, BY_NEW_TERM, BY_SHUTDOWN, END_COUNT };
+
+START_TEST(early_chunk_that_waits_in_vain_is_rejected) {
+    struct installing now = begin_without_transfer(33);
+    const struct storage_snapshot snapshot = newest(now);
+    char *bytes = bytes_of(now, &snapshot);
+    const struct packet *early = send_ahead(now, &snapshot, 10, bytes);
+    cluster_run(now.cluster, _i == BY_TIMEOUT ? SNAPSHOT_SENDS_CALL_MS - 1 : HEARTBEAT_MS);
+    ck_assert_int_eq(early->state, PACKET_ARRIVED);
+    if (_i == BY_NEW_ATTEMPT) {
+        give(now, &snapshot, 0, NULL, 0);
+    } else if (_i == BY_NEW_TERM) {
+        struct message_request request = piece_of(now, &snapshot, 500, bytes + 500, 10);
+        request.install.term++;
+        network_ask(now.cluster, now.sleeper, &request);
+    } else if (_i == BY_SHUTDOWN) {
+        node_shut_down(cluster_node(now.cluster, now.sleeper));
+    }
+    cluster_run(now.cluster, 1);
+    ck_assert_int_eq(network_answer(early).problem.code, PROBLEM_NOT_READY);
+    free(bytes);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, short_memory_installs_once_the_old_state_has_no_holder);
     tcase_add_test(tcase, holder_delays_the_installation_only_for_a_while);
@@ -457,6 +540,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, it_is_named_also_when_the_leader_says_in_that_turn_that_this_node_differs);
     tcase_add_test(tcase, a_death_before_its_name_is_on_disk_leaves_what_was_there);
     tcase_add_test(tcase, pieces_are_stored_in_order_and_another_file_starts_over);
+    tcase_add_test(tcase, early_chunks_get_their_responses_once_they_are_stored);
+    tcase_add_test(tcase, no_more_early_chunks_wait_than_the_announced_window);
+    tcase_add_test(tcase, early_chunk_of_another_file_is_not_resumed);
+    tcase_add_loop_test(tcase, early_chunk_that_waits_in_vain_is_rejected, 0, END_COUNT);
     tcase_add_test(tcase, a_flipped_byte_is_found_and_the_file_begins_anew);
     tcase_add_test(tcase, what_the_log_has_reached_is_installed_already);
     tcase_add_test(tcase, only_the_leader_of_the_term_is_heard);

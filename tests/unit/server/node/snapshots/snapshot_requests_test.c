@@ -30,7 +30,9 @@ START_TEST(what_was_acknowledged_before_is_in_it_whoever_is_asked) {
     struct cluster *cluster;
     size_t leader = form(&cluster, 3, 1);
     size_t follower = (leader + 1) % 3;
+    cluster->refused[leader][follower] = true;
     client_await(cluster_propose(cluster, leader, PUT("a", "1")));
+    cluster->refused[leader][follower] = false;
     raft_index written = cluster_status(cluster, leader).applied_index;
     ck_assert_uint_lt(cluster_status(cluster, follower).applied_index, written);
     struct client *client = client_await(cluster_snapshot(cluster, follower));

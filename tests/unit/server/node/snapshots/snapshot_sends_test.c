@@ -61,24 +61,6 @@ START_TEST(heartbeats_and_the_log_go_on_beside_it) {
 }
 END_TEST
 
-START_TEST(one_piece_at_a_time_is_on_its_way) {
-    struct installing now = installing_begin(3);
-    now.cluster->network_ms = 5;
-    cluster_start(now.cluster, now.sleeper);
-    uint64_t length = snapshots_current(cluster_node(now.cluster, now.leader))->length;
-    while (installing_send(now) == NULL || installing_send(now)->stored < length) {
-        cluster_run(now.cluster, 1);
-        size_t under_way = 0;
-        for (int state = PACKET_SENT; state <= PACKET_ANSWERED; state++) {
-            under_way +=
-                network_count(now.cluster, now.leader, now.sleeper, MESSAGE_INSTALL_SNAPSHOT, (enum packet_state)state);
-        }
-        ck_assert_uint_le(under_way, 1);
-    }
-    cluster_destroy(now.cluster);
-}
-END_TEST
-
 static struct packet *piece_under_way(struct installing now) {
     for (size_t i = 0; i < now.cluster->packet_count; i++) {
         struct packet *packet = now.cluster->packets[i];
@@ -415,7 +397,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_leader_whose_state_differs_sends_none);
     tcase_add_test(tcase, who_lacks_what_the_log_has_forgotten_gets_the_snapshot_in_pieces);
     tcase_add_test(tcase, heartbeats_and_the_log_go_on_beside_it);
-    tcase_add_test(tcase, one_piece_at_a_time_is_on_its_way);
     tcase_add_test(tcase, a_piece_has_ten_seconds_to_be_answered_and_is_then_sent_again);
     tcase_add_test(tcase, it_goes_on_from_what_is_stored_after_the_receivers_death);
     tcase_add_test(tcase, another_leader_goes_on_with_what_it_has);
