@@ -133,7 +133,7 @@ static void draw_options(struct simulation *simulation, struct node_options *opt
     uint32_t piece_bytes = 50 + (uint32_t)pick(simulation, 1000);
     if (snapshots) {
         options->snapshot_entries = entries;
-        options->piece_bytes = piece_bytes;
+        options->piece_bytes = plan->is_distant ? piece_bytes / 4 : piece_bytes;
     }
     options->batch_entries = pick(simulation, 2) == 0 ? 0 : 1 + (uint32_t)pick(simulation, 4);
     if (pick(simulation, 10) == 0) {
