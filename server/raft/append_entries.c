@@ -162,10 +162,33 @@ static uint64_t hold_ms(const struct raft *raft, const struct raft_message *requ
     return raft->options.election_timeout_ms + bytes / HOLD_BYTES_PER_MS;
 }
 
+static void refuse_expired(struct raft *raft, uint64_t now_ms) {
+    struct reorder_held held;
+    while (reorder_take_expired(&raft->reorder, now_ms, &held)) {
+        refuse(raft, &held.message);
+        reorder_release(&held);
+    }
+}
+
+/* Rejects the held requests, and holds no others until the log matches the leader's again. */
+static void end_stream(struct raft *raft) {
+    raft->stream_begun = false;
+    refuse_expired(raft, UINT64_MAX);
+}
+
+/* Returns true for the heartbeat of a leader that knows of no common entry in its log: it has added this server again, or
+ * has compacted the entries that matched. Such a leader needs a rejection to find the follower's next entry. */
+static bool is_heartbeat_without_match(const struct raft_message *request) {
+    return request->append_entries.prev.index == 0 && request->append_entries.entry_count == 0;
+}
+
 void append_entries_receive(struct raft *raft, const struct raft_message *request) {
     if (!is_well_formed(request) || !append_entries_hear_leader(raft, request->from, request->term)) {
         refuse(raft, request);
         return;
+    }
+    if (is_heartbeat_without_match(request)) {
+        end_stream(raft);
     }
     bool gap = request->append_entries.prev.index > log_last_index(&raft->log);
     if (gap && raft->stream_begun && reorder_hold(&raft->reorder, request, raft->now_ms + hold_ms(raft, request))) {
@@ -175,19 +198,10 @@ void append_entries_receive(struct raft *raft, const struct raft_message *reques
     append_entries_take_held(raft);
 }
 
-static void refuse_expired(struct raft *raft, uint64_t now_ms) {
-    struct reorder_held held;
-    while (reorder_take_expired(&raft->reorder, now_ms, &held)) {
-        refuse(raft, &held.message);
-        reorder_release(&held);
-    }
-}
-
 void append_entries_tick(struct raft *raft) {
     refuse_expired(raft, raft->now_ms);
 }
 
 void append_entries_new_term(struct raft *raft) {
-    raft->stream_begun = false;
-    refuse_expired(raft, UINT64_MAX);
+    end_stream(raft);
 }

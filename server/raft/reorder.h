@@ -1,5 +1,5 @@
-/* AppendEntries that overtook their predecessors on another connection: held for a moment instead of being refused as a
- * gap, so that the leader need not send them twice. Bounded in number and time. */
+/* AppendEntries that overtook their predecessors on another connection: held instead of being rejected as a gap, so that
+ * the leader need not send them twice. Bounded in number and time. */
 #ifndef RAFT_REORDER_H
 #define RAFT_REORDER_H
 

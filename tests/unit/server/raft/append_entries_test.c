@@ -259,6 +259,16 @@ static struct harness *start_stream(void) {
     return h;
 }
 
+/* Lets `ms` pass with a heartbeat in every millisecond. Checks that the follower responds to nothing else. */
+static void receive_heartbeats(struct harness *h, uint64_t ms) {
+    for (uint64_t i = 0; i < ms; i++) {
+        harness_pass(h, 1);
+        ck_assert_uint_eq(h->sent_count, 0);
+        assert_matches(APPEND(h, .term = 2, .prev = ID(1, 1)), 1);
+        ck_assert_uint_eq(h->sent_count, 1);
+    }
+}
+
 START_TEST(a_request_that_overtook_is_held_and_taken_in_order) {
     struct harness *h = start_stream();
     RECEIVE(h, .term = 2, .prev = ID(2, 2), .entries = "2");
@@ -288,14 +298,53 @@ START_TEST(many_that_overtook_come_in_any_order) {
 }
 END_TEST
 
-START_TEST(what_is_held_is_refused_after_a_heartbeat) {
+START_TEST(held_request_is_rejected_after_an_election_timeout) {
     struct harness *h = start_stream();
     RECEIVE(h, .term = 2, .prev = ID(5, 2), .entries = "2");
-    ck_assert_uint_eq(raft_next_deadline_ms(h->raft), h->now_ms + HEARTBEAT_MS);
-    harness_pass(h, HEARTBEAT_MS - 1);
-    ck_assert_uint_eq(h->sent_count, 0);
+    receive_heartbeats(h, ELECTION_MS - 1);
+    ck_assert_uint_eq(raft_next_deadline_ms(h->raft), h->now_ms + 1);
     harness_pass(h, 1);
     assert_refused(harness_sent(h, 2, RAFT_APPEND_ANSWER), 2, 0);
+    harness_stop(h);
+}
+END_TEST
+
+/* On a distant link, the predecessor may need many round trips on a new connection. */
+START_TEST(held_request_is_accepted_after_many_heartbeat_intervals) {
+    struct harness *h = start_stream();
+    RECEIVE(h, .term = 2, .prev = ID(2, 2), .entries = "2");
+    receive_heartbeats(h, ELECTION_MS - 1);
+    RECEIVE(h, .term = 2, .prev = ID(1, 1), .entries = "2");
+    harness_turn(h);
+    ck_assert_uint_eq(h->sent_count, 2);
+    assert_matches(h->sent[0], 2);
+    assert_matches(h->sent[1], 3);
+    harness_stop(h);
+}
+END_TEST
+
+/* A leader that adds a server again probes from the end of its own log. A held probe would time out, again and again. */
+START_TEST(heartbeat_without_a_match_ends_the_hold) {
+    struct harness *h = start_stream();
+    RECEIVE(h, .term = 2, .prev = ID(5, 2));
+    assert_matches(APPEND(h, .term = 2, .prev = ID(0, 0)), 0);
+    ck_assert_uint_eq(h->sent_count, 2);
+    assert_refused(h->sent[0], 2, 0);
+    assert_refused(APPEND(h, .term = 2, .prev = ID(5, 2), .entries = "2"), 2, 0);
+
+    APPEND(h, .term = 2, .prev = ID(1, 1), .entries = "2"); /* The logs match again. */
+    RECEIVE(h, .term = 2, .prev = ID(5, 2), .entries = "2");
+    harness_turn(h);
+    ck_assert_uint_eq(h->sent_count, 0);
+    harness_stop(h);
+}
+END_TEST
+
+START_TEST(entries_from_the_start_of_the_log_do_not_end_the_hold) {
+    struct harness *h = start_stream();
+    RECEIVE(h, .term = 2, .prev = ID(2, 2), .entries = "2");
+    APPEND(h, .term = 2, .prev = ID(0, 0), .entries = "12");
+    harness_assert_log(h, "122");
     harness_stop(h);
 }
 END_TEST
@@ -311,8 +360,7 @@ START_TEST(large_request_is_held_longer) {
                                         .round = 100,
                                         .ticket = 100,
                                         .append_entries = {.prev = ID(2, 2), .entry_count = 1, .entries = &entry}});
-    harness_pass(h, ELECTION_MS - 1);
-    ck_assert_uint_eq(h->sent_count, 0);
+    receive_heartbeats(h, 2 * ELECTION_MS);
     RECEIVE(h, .term = 2, .prev = ID(1, 1), .entries = "2");
     harness_turn(h);
     harness_assert_log(h, "122");
@@ -368,7 +416,8 @@ START_TEST(more_gaps_than_can_be_held_are_refused_at_once) {
     harness_turn(h);
     ck_assert_uint_eq(h->sent_count, 0);
     assert_refused(APPEND(h, .term = 2, .prev = ID(40, 2), .entries = "2"), 2, 0);
-    harness_pass(h, HEARTBEAT_MS);
+    receive_heartbeats(h, ELECTION_MS - 1);
+    harness_pass(h, 1);
     ck_assert_uint_eq(h->sent_count, RAFT_IN_FLIGHT_MAX);
     harness_stop(h);
 }
@@ -470,7 +519,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, entries_in_the_own_name_are_refused);
     tcase_add_test(tcase, a_request_that_overtook_is_held_and_taken_in_order);
     tcase_add_test(tcase, many_that_overtook_come_in_any_order);
-    tcase_add_test(tcase, what_is_held_is_refused_after_a_heartbeat);
+    tcase_add_test(tcase, held_request_is_rejected_after_an_election_timeout);
+    tcase_add_test(tcase, held_request_is_accepted_after_many_heartbeat_intervals);
+    tcase_add_test(tcase, heartbeat_without_a_match_ends_the_hold);
+    tcase_add_test(tcase, entries_from_the_start_of_the_log_do_not_end_the_hold);
     tcase_add_test(tcase, large_request_is_held_longer);
     tcase_add_test(tcase, what_is_held_contradicts_the_log_that_came_meanwhile_and_is_refused);
     tcase_add_test(tcase, a_new_term_refuses_what_is_held);
