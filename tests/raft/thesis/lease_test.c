@@ -38,13 +38,7 @@ static bool read_at_once(struct harness *h) {
 static struct harness *leader_of(size_t voters) {
     struct harness *h = START(.voters = voters);
     harness_lead(h);
-    struct raft_message requests[RAFT_MEMBERS_MAX];
-    for (raft_node_id to = 2; to <= voters; to++) {
-        requests[to - 1] = harness_sent(h, to, RAFT_APPEND_ENTRIES);
-    }
-    for (raft_node_id to = 2; to <= voters; to++) {
-        harness_succeed(h, requests[to - 1]);
-    }
+    harness_succeed_all(h);
     ck_assert_uint_eq(raft_commit_index(h->raft), raft_last_index(h->raft));
     harness_pass(h, HEARTBEAT_MS);
     return h;

@@ -245,6 +245,20 @@ void harness_succeed(struct harness *harness, struct raft_message request) {
     answer_append(harness, &request, (struct raft_append_answer){.success = true, .match_index = match});
 }
 
+void harness_succeed_all(struct harness *harness) {
+    struct raft_message requests[HARNESS_SENT_MAX];
+    size_t count = 0;
+    for (size_t next = 0;; next++) {
+        ck_assert_uint_le(count + harness->sent_count, HARNESS_SENT_MAX);
+        memcpy(&requests[count], harness->sent, harness->sent_count * sizeof *requests);
+        count += harness->sent_count;
+        if (next == count) {
+            return;
+        }
+        harness_succeed(harness, requests[next]);
+    }
+}
+
 void harness_refuse(struct harness *harness, struct raft_message request, struct raft_entry_id conflict) {
     answer_append(harness, &request,
                   (struct raft_append_answer){.conflict_index = conflict.index, .conflict_term = conflict.term});
@@ -343,6 +357,7 @@ void harness_lead_and_commit(struct harness *harness) {
     harness_lead(harness);
     harness_succeed(harness, harness_sent(harness, 2, RAFT_APPEND_ENTRIES));
     ck_assert_uint_eq(raft_commit_index(harness->raft), raft_last_index(harness->raft));
+    harness_succeed(harness, harness_sent(harness, 2, RAFT_APPEND_ENTRIES)); /* The commit notice. */
 }
 
 struct harness *harness_start_leader(const struct harness_setup *setup) {

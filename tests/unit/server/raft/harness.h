@@ -109,6 +109,8 @@ bool harness_install_with(struct harness *harness, struct raft_entry_id id, raft
 /* The end of a request of the server's; the turn ends too. */
 void harness_answer_vote(struct harness *harness, struct raft_message request, raft_term term, bool granted);
 void harness_succeed(struct harness *harness, struct raft_message request);
+/* Acknowledges the AppendEntries of the last turn, and those that follow from that, until the leader sends no more. */
+void harness_succeed_all(struct harness *harness);
 void harness_refuse(struct harness *harness, struct raft_message request, struct raft_entry_id conflict);
 void harness_installed(struct harness *harness, struct raft_message request, raft_index installed);
 void harness_fail(struct harness *harness, struct raft_message request);
@@ -127,7 +129,7 @@ void harness_campaign(struct harness *harness);      /* Time passes until it ask
 void harness_win_pre_votes(struct harness *harness); /* It asks for votes; its own is not on disk yet. */
 void harness_win(struct harness *harness);           /* It leads; its first entry is not on disk yet. */
 void harness_lead(struct harness *harness);          /* Its first entry is on its disk; the last turn is that of winning. */
-/* Leads, and voter 2 has the log and everything in it is committed; nothing is on the way to 2. */
+/* Leads, and voter 2 has the log and knows that all of it is committed; nothing is on the way to 2. */
 void harness_lead_and_commit(struct harness *harness);
 struct harness *harness_start_leader(const struct harness_setup *setup); /* The same from the start. */
 

@@ -175,13 +175,10 @@ static size_t asked(const struct harness *h, size_t voters) {
 START_TEST(as_many_are_asked_as_make_a_majority_and_all_when_that_brings_no_answer_soon) {
     struct harness *h = START(.voters = 5);
     harness_lead(h);
-    for (int times = 0; times < 2; times++) { /* The first entry, and the first heartbeats. */
-        const struct raft_message sent[] = {append_to(h, 2), append_to(h, 3), append_to(h, 4), append_to(h, 5)};
-        for (size_t i = 0; i < 4; i++) {
-            harness_succeed(h, sent[i]);
-        }
-        harness_pass(h, times == 0 ? 1 : 5);
-    }
+    harness_succeed_all(h); /* The first entry, and its commit notices. */
+    harness_pass(h, 1);
+    harness_succeed_all(h); /* The first heartbeats. */
+    harness_pass(h, 5);
     raft_read(h->raft, 7);
     harness_turn(h);
     ck_assert_uint_eq(asked(h, 5), 2);

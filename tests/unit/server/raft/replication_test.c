@@ -238,8 +238,9 @@ START_TEST(a_gap_is_filled_although_later_requests_are_in_flight) {
     }
     harness_refuse(h, requests[1], ID(3, 0)); /* It arrived before the first. */
     harness_succeed(h, requests[0]);
-    harness_refuse(h, requests[2], ID(4, 0));
     assert_range(append_to(h, 2), 3, 3);
+    harness_refuse(h, requests[2], ID(4, 0));
+    assert_silent(h, 2);
     harness_propose(h, 1, 10);
     assert_silent(h, 2);
     harness_refuse(h, requests[3], ID(4, 0));

@@ -1,4 +1,4 @@
-/* The leader's side over time: heartbeats, news of commitment, check quorum. */
+/* The leader's side over time: heartbeats and check quorum. */
 #include "tests/support/check_main.h"
 
 #include "tests/unit/server/raft/harness.h"
@@ -84,42 +84,6 @@ START_TEST(an_idle_follower_whose_heartbeat_failed_is_probed) {
 }
 END_TEST
 
-START_TEST(idle_followers_are_told_of_a_commit_soon) {
-    struct harness *h = LEADER(.voters = 3);
-    harness_pass(h, 1); /* Heartbeats. */
-    struct raft_message heartbeat = append_to(h, 2);
-    harness_succeed(h, heartbeat);
-    harness_propose(h, 1, 10);
-    struct raft_message request = append_to(h, 2);
-    raft_persisted(h->raft, h->last_write);
-    harness_succeed(h, request);
-    ck_assert_uint_eq(h->commit_index, 3);
-    uint64_t due_ms = raft_next_deadline_ms(h->raft);
-    ck_assert_uint_le(due_ms, h->now_ms + HEARTBEAT_MS / 10 + 1);
-    harness_pass(h, due_ms - h->now_ms);
-    assert_range(append_to(h, 2), 3, 0);
-    ck_assert_uint_eq(append_to(h, 2).append_entries.leader_commit, 3);
-    harness_stop(h);
-}
-END_TEST
-
-START_TEST(followers_that_were_told_already_are_not_told_again) {
-    struct harness *h = LEADER(.voters = 3);
-    harness_pass(h, 1);
-    harness_succeed(h, append_to(h, 2));
-    harness_propose(h, 1, 10);
-    struct raft_message first = append_to(h, 2);
-    raft_persisted(h->raft, h->last_write);
-    harness_succeed(h, first);
-    harness_propose(h, 1, 10); /* Carries the commit index 3. */
-    struct raft_message second = append_to(h, 2);
-    ck_assert_uint_eq(second.append_entries.leader_commit, 3);
-    harness_pass(h, HEARTBEAT_MS / 10 + 1);
-    assert_silent(h, 2);
-    harness_stop(h);
-}
-END_TEST
-
 /* -- Check quorum -- */
 
 START_TEST(without_a_majority_for_an_election_timeout_it_steps_down) {
@@ -197,8 +161,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_refused_heartbeat_changes_neither_match_nor_next);
     tcase_add_test(tcase, a_failed_heartbeat_does_not_stop_entries_under_way);
     tcase_add_test(tcase, an_idle_follower_whose_heartbeat_failed_is_probed);
-    tcase_add_test(tcase, idle_followers_are_told_of_a_commit_soon);
-    tcase_add_test(tcase, followers_that_were_told_already_are_not_told_again);
     tcase_add_test(tcase, without_a_majority_for_an_election_timeout_it_steps_down);
     tcase_add_test(tcase, any_answer_is_contact_a_refusal_too);
     tcase_add_test(tcase, learners_keep_nobody_in_office);
