@@ -1,6 +1,6 @@
 /* What a leader (or candidate) knows about each other server.
  *
- *            rejected, failed                 Figure 3.1: nextIndex, matchIndex
+ *        rejected, failed, a gap              Figure 3.1: nextIndex, matchIndex
  *        +---------------------+
  *        v                     |
  *     PROBE -- success --> REPLICATE
