@@ -63,6 +63,16 @@ unit-machine: $(properties_test)
 machine_tests += $(properties_test)
 machine_helpers += $(properties_objects)
 
+# The API on real nodes. Its other tests link a fake node.
+readers_test := $(BUILD)/tests/unit/api/quiet_cluster/readers_test
+readers_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/unit/api/quiet_cluster/*.c))
+$(readers_test): $(readers_objects) $(server_harness) $(call test_archives,$(uses_api))
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^ $(LIBS) $(CHECK_LIBS)
+$(readers_objects): | $(SETUP)-test
+unit-api: $(readers_test)
+api_tests += $(readers_test)
+api_helpers += $(readers_objects)
+
 # Tests of the dissertation's rules, and of whole clusters in memory. They use the helpers of the unit tests of server/raft.
 thesis_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/raft/thesis/*_test.c))
 thesis_helpers := $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_test.c,$(wildcard tests/raft/thesis/*.c))) $(raft_helpers)
