@@ -125,9 +125,20 @@ static struct cluster *founded_with(const struct machine *machine, enum node_fou
     return cluster;
 }
 
+static struct cluster_fate delay_every_message(void *context, size_t from, size_t to, enum message_kind kind,
+                                               bool is_answer) {
+    (void)context;
+    (void)from;
+    (void)to;
+    (void)kind;
+    (void)is_answer;
+    return (struct cluster_fate){.delay_ms = 1};
+}
+
 START_TEST(restored_cluster_reaches_the_common_level_of_its_members) {
     struct cluster *cluster = founded_with(machine_hashmap(), NODE_FOUNDING_RESTORED);
     cluster->members[2].options.levels_unknown = (uint32_t)_i;
+    cluster->fate = delay_every_message; /* Otherwise the level is raised in the instant in which node 3 is added. */
     cluster_start(cluster, 2);
     members_await(cluster, 0, "1,2,3");
     if (_i < CLUSTER_LEVEL_NEWEST) {

@@ -64,9 +64,12 @@ static struct cluster_fate first_forward_is_late(void *context, size_t from, siz
     return fate;
 }
 
-/* It is sent to the leader that was, to where a blank disk takes the leader's place until it arrives. */
+/* It is sent to the leader that was, to where a blank disk takes the leader's place until it arrives. The cluster has level
+ * 0, at which the follower must wait for the response, because its log does not prove that the command is lost. */
 START_TEST(what_reaches_the_leaders_next_incarnation_goes_to_the_next_leader) {
-    struct setting now = begin(1);
+    struct cluster *cluster = cluster_create(3, 1);
+    size_t leader = cluster_form_old(cluster);
+    struct setting now = {cluster, leader, cluster_other(cluster, leader)};
     bool late = false;
     now.cluster->fate = first_forward_is_late;
     now.cluster->fate_context = &late;

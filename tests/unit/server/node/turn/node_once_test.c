@@ -255,9 +255,10 @@ START_TEST(stamps_never_go_back_from_leader_to_leader) {
 }
 END_TEST
 
+/* Returns true if a node leads that is not cut off from both others. */
 static bool another_leads(struct cluster *cluster) {
     size_t leader = cluster_leader(cluster);
-    return leader != CLUSTER_MAX && !cluster->lost[leader][(leader + 1) % 3];
+    return leader != CLUSTER_MAX && (!cluster->lost[leader][(leader + 1) % 3] || !cluster->lost[leader][(leader + 2) % 3]);
 }
 
 START_TEST(what_a_leader_stamped_alone_does_not_count_beside_the_others_time) {
