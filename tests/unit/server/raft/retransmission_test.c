@@ -133,6 +133,22 @@ START_TEST(gap_needs_no_probe_if_nothing_is_in_flight) {
 }
 END_TEST
 
+/* The follower has crashed, and lost the entries that its rejection reported. It holds a probe that follows them, and with
+ * a longer election timeout than the leader's, it would hold each repetition until that has timed out. */
+START_TEST(failed_probe_is_repeated_after_the_last_acknowledged_entry) {
+    struct raft_message requests[3];
+    struct harness *h = start_pipeline(requests, 3);
+    harness_fail(h, requests[0]);
+    harness_fail(h, requests[1]);
+    harness_refuse(h, requests[2], ID(MATCH + 2, 0));
+    harness_pass(h, HEARTBEAT_MS);
+    harness_fail(h, expect_entry(h, MATCH + 2));
+    harness_pass(h, HEARTBEAT_MS);
+    expect_entry(h, MATCH + 1);
+    harness_stop(h);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, failed_request_of_a_full_window_is_resent_with_the_next_heartbeat);
     tcase_add_test(tcase, request_that_fails_behind_an_earlier_one_is_resent_when_that_succeeds);
@@ -141,6 +157,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, second_gap_is_filled_after_the_first);
     tcase_add_test(tcase, rest_of_a_long_gap_is_pipelined_after_one_probe);
     tcase_add_loop_test(tcase, acknowledgements_in_any_order_cause_no_retransmission, 0, 6);
+    tcase_add_test(tcase, failed_probe_is_repeated_after_the_last_acknowledged_entry);
     tcase_add_test(tcase, gap_needs_no_probe_if_nothing_is_in_flight);
 }
 
