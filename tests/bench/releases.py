@@ -23,14 +23,19 @@ class Group(NamedTuple):
     machine: str
     tls: bool
     cells: list[Cell]
+    nodes: int = 3
+
+
+def make_write_cells(title: str, *connections: int) -> list[Cell]:
+    return [Cell(f"{title}, {count} connection{'s' if count > 1 else ''}", "--connections", count) for count in connections]
 
 
 GROUPS = [
-    Group("hashmap", False, [Cell("writes, 1 connection", "--connections", 1), Cell("writes, 64 connections", "--connections", 64),
-                             Cell("writes, 256 connections", "--connections", 256), Cell("reads, 64 connections", "--connections", 64, reads=100),
+    Group("hashmap", False, [*make_write_cells("writes", 1, 4, 16, 64, 256), Cell("reads, 64 connections", "--connections", 64, reads=100),
                              Cell("batches of 1,000, 16 connections", "--connections", 16, "--batch", 1000)]),
+    Group("hashmap", False, make_write_cells("writes with five nodes", 1, 4, 16, 64), nodes=5),
     Group("hashmap", False, [Cell("writes of 64 KB, 16 connections", "--connections", 16, value=65536)]),
-    Group("hashmap", True, [Cell("writes with TLS, 1 connection", "--connections", 1), Cell("writes with TLS, 64 connections", "--connections", 64),
+    Group("hashmap", True, [*make_write_cells("writes with TLS", 1, 64),
                             Cell("reads with TLS, 64 connections", "--connections", 64, reads=100),
                             Cell("writes of 64 KB with TLS, 16 connections", "--connections", 16, value=65536)]),
     Group("etcd", True, [Cell("Put with TLS, 64 connections", "--grpc", "--connections", 64)]),
@@ -38,7 +43,7 @@ GROUPS = [
 
 
 def measure_group(command: Command, group: Group, seconds: float) -> Round:
-    server = Raftd(flags=["--machine", group.machine, *command[1:]], tls=group.tls)
+    server = Raftd(group.nodes, flags=["--machine", group.machine, *command[1:]], tls=group.tls)
     for node in server.cluster.nodes:
         node.program = os.path.abspath(command[0])
     try:
