@@ -20,7 +20,9 @@ IDLE = 0.05  # CPU seconds per second below which a cluster is idle.
 
 @functools.lru_cache(maxsize=None)
 def etcd_program():
-    """Returns the path of Debian 13's etcd, or None if it can be neither found nor downloaded."""
+    """Returns the path in BENCH_ETCD, or else that of Debian 13's etcd. Returns None if that can be neither found nor downloaded."""
+    if chosen := os.environ.get("BENCH_ETCD"):
+        return chosen
     reference = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "etcd", "reference")
     found = subprocess.run([reference], stdout=subprocess.PIPE, text=True, check=False)
     return os.path.join(found.stdout.strip(), "etcd") if found.returncode == 0 else None

@@ -23,6 +23,7 @@ import go
 import goals
 import grpc
 import large
+import latency
 import machine
 import leader
 import machines
@@ -316,6 +317,21 @@ class Tls(unittest.TestCase):
             self.assertEqual(result["reconnects"] >= 200 - 16, "--reconnect" in cell.options, cell.name)
         result = load(server, [0], *tls.SHARED, "--reads", 100, "--sequential", "--operations", 130, seconds=60)
         self.assertEqual((result["operations"], result["failed"]), (100, 30))
+
+
+class Latency(unittest.TestCase):
+    def test_every_api_is_measured_with_and_without_tls(self):
+        stores = [latency.RAFTD, *latency.OWN_API]
+        with ThreadPoolExecutor(len(stores)) as pool:  # They mostly wait.
+            results = list(pool.map(lambda store: latency.measure([store], rounds=1, seconds=0)[0], stores))
+        for store, samples in zip(stores, results):
+            self.assertEqual([milliseconds > 0 for [milliseconds] in samples.values()], [True] * 12, store.title)
+        self.assertRegex(latency.format_alone(stores, results), r"\| with TLS: an event, at a follower( \| [\d.]+ \([\d.]+\)){3} \|")
+
+    def test_the_goal_applies_to_the_median(self):
+        table = latency.format_beside_etcd({"fast": [1, 4, 30], "slow": [1, 4.5, 5]}, dict.fromkeys(("fast", "slow"), [2, 5, 10]), "3.5.16")
+        self.assertEqual(table.splitlines()[2:], ["| fast | 4.00 (30.00) | 5.00 (10.00) | 0.80 (3.00) | met |",
+                                                  "| slow | 4.50 (5.00) | 5.00 (10.00) | 0.90 (0.50) | **missed** |"])
 
 
 class Cost(unittest.TestCase):
