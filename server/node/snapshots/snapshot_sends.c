@@ -300,7 +300,8 @@ static void post(struct node *node, struct snapshot_send *send, uint64_t offset,
     };
     assert(send->in_flight_count < SNAPSHOT_WINDOW_MAX);
     const uint64_t serial = node_new_number(node);
-    send->in_flight[send->in_flight_count++] = (struct snapshot_send_chunk){.serial = serial, .end = offset + size};
+    const size_t depth = ++send->in_flight_count;
+    send->in_flight[depth - 1] = (struct snapshot_send_chunk){.serial = serial, .end = offset + size, .depth = depth};
     requests_in_flight_send(node, to, &request, serial, SNAPSHOT_SENDS_CALL_MS);
 }
 
@@ -441,10 +442,10 @@ static void stored_so_far(struct node *node, struct snapshot_send *send, uint64_
 }
 
 /* Removes a request from those in flight. Returns false if it was abandoned. */
-static bool take_chunk(struct snapshot_send *send, uint64_t serial, uint64_t *out_end) {
+static bool take_chunk(struct snapshot_send *send, uint64_t serial, struct snapshot_send_chunk *out_chunk) {
     for (size_t i = 0; i < send->in_flight_count; i++) {
         if (send->in_flight[i].serial == serial) {
-            *out_end = send->in_flight[i].end;
+            *out_chunk = send->in_flight[i];
             send->in_flight[i] = send->in_flight[--send->in_flight_count];
             return true;
         }
@@ -455,8 +456,8 @@ static bool take_chunk(struct snapshot_send *send, uint64_t serial, uint64_t *ou
 void snapshot_sends_answered(struct node *node, const struct call *call, const struct message_answer *answer,
                              const char *why) {
     struct snapshot_send *send = find(node, call->to);
-    uint64_t end;
-    if (send == NULL || !take_chunk(send, call->context, &end)) {
+    struct snapshot_send_chunk chunk;
+    if (send == NULL || !take_chunk(send, call->context, &chunk)) {
         return;
     }
     node->work = true;
@@ -493,9 +494,9 @@ void snapshot_sends_answered(struct node *node, const struct call *call, const s
         send->follower_window = answer->install.window;
         if (send->state == SNAPSHOT_SEND_STREAMING) {
             const uint64_t round_trip_us = contacts_find(node->contacts, send->to)->round_trip_us;
-            snapshot_window_record(&send->window, call->elapsed_us, round_trip_us, node->now_ms);
+            snapshot_window_record(&send->window, call->elapsed_us, chunk.depth, round_trip_us, node->now_ms);
         }
-        stored_so_far(node, send, end, answer->install.stored);
+        stored_so_far(node, send, chunk.end, answer->install.stored);
     }
 }
 

@@ -54,6 +54,7 @@ typedef void (*snapshot_sends_sent)(struct node *node, raft_node_id to, bool ins
 struct snapshot_send_chunk {
     uint64_t serial;
     uint64_t end; /* The offset after its last byte. */
+    size_t depth; /* The number of chunks in flight when it was sent, including itself. */
 };
 
 struct snapshot_send {

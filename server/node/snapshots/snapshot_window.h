@@ -1,10 +1,12 @@
 /* Decides how many chunks of a snapshot are in flight to a follower.
  *
  * A chunk takes a round trip, plus the time in which the link carries its bytes. The window has as many chunks as the link
- * carries in that total time. So a fast and distant link stays busy, and no queue builds up that would delay heartbeats. On
- * a slow or a short link, the window is one chunk.
+ * carries in that total time. So a fast and distant link stays busy, and heartbeats queue for at most a round trip longer
+ * than behind one chunk. On a slow or a short link, the window is one chunk.
  *
- * A chunk can be late for other reasons, such as a new connection, so the quickest recent chunk counts. */
+ * A chunk can be late for other reasons, such as a new connection, so the quickest recent chunk counts. It can also be
+ * quick on a slow link, if a traffic shaper allows bursts. So the window grows only to twice the number of chunks that the
+ * link has carried together. */
 #ifndef RAFTD_SNAPSHOT_WINDOW_H
 #define RAFTD_SNAPSHOT_WINDOW_H
 
@@ -28,7 +30,9 @@ uint64_t snapshot_window_chunk_bytes(const struct node_options *options);
 /* Returns the number of chunks that a node may keep in memory, from 1 to SNAPSHOT_WINDOW_MAX. */
 uint64_t snapshot_window_limit(const struct node_options *options);
 
-/* Records the time from sending a chunk to its response. `round_trip_us` is the time of the link's quickest request. */
-void snapshot_window_record(struct snapshot_window *window, uint64_t chunk_us, uint64_t round_trip_us, uint64_t now_ms);
+/* Records the time from sending a chunk to its response. `depth` is the number of chunks that were in flight when it was
+ * sent, including itself. `round_trip_us` is the time of the link's quickest request. */
+void snapshot_window_record(struct snapshot_window *window, uint64_t chunk_us, uint64_t depth, uint64_t round_trip_us,
+                            uint64_t now_ms);
 
 #endif

@@ -26,7 +26,7 @@ static const struct {
 
 START_TEST(window_has_the_chunks_that_the_link_carries_in_the_time_of_one) {
     struct snapshot_window window = {0};
-    snapshot_window_record(&window, estimates[_i].chunk_us, estimates[_i].round_trip_us, 1000);
+    snapshot_window_record(&window, estimates[_i].chunk_us, SNAPSHOT_WINDOW_MAX, estimates[_i].round_trip_us, 1000);
     ck_assert_uint_eq(window.chunks, estimates[_i].chunks);
 }
 END_TEST
@@ -35,11 +35,11 @@ START_TEST(slow_chunks_shrink_the_window_only_if_no_quick_one_is_recent) {
     enum { QUICK_US = ROUND_TRIP_US + 4000, SLOW_US = 9 * ROUND_TRIP_US };
     const uint64_t memory_ms = SNAPSHOT_WINDOW_MEMORY_ROUND_TRIPS * (uint64_t)ROUND_TRIP_MS;
     struct snapshot_window window = {0};
-    snapshot_window_record(&window, QUICK_US, ROUND_TRIP_US, 1000);
-    snapshot_window_record(&window, QUICK_US, ROUND_TRIP_US, 1100);
-    snapshot_window_record(&window, SLOW_US, ROUND_TRIP_US, 1100 + memory_ms - 1);
+    snapshot_window_record(&window, QUICK_US, SNAPSHOT_WINDOW_MAX, ROUND_TRIP_US, 1000);
+    snapshot_window_record(&window, QUICK_US, SNAPSHOT_WINDOW_MAX, ROUND_TRIP_US, 1100);
+    snapshot_window_record(&window, SLOW_US, SNAPSHOT_WINDOW_MAX, ROUND_TRIP_US, 1100 + memory_ms - 1);
     ck_assert_uint_eq(window.chunks, 11);
-    snapshot_window_record(&window, SLOW_US, ROUND_TRIP_US, 1100 + memory_ms);
+    snapshot_window_record(&window, SLOW_US, SNAPSHOT_WINDOW_MAX, ROUND_TRIP_US, 1100 + memory_ms);
     ck_assert_uint_eq(window.chunks, 1);
 }
 END_TEST
@@ -147,6 +147,20 @@ START_TEST(heartbeats_wait_for_no_more_than_a_chunk_and_a_round_trip) {
 }
 END_TEST
 
+/* A traffic shaper lets the first chunk of a slow link pass at full speed. */
+START_TEST(one_quick_chunk_does_not_open_the_window) {
+    struct link link;
+    set_up(&link, 0);
+    cluster_start(link.now.cluster, link.now.sleeper);
+    while (link.requests < 2) { /* The probe, and the first chunk. */
+        cluster_run(link.now.cluster, 1);
+    }
+    link.chunk_ms = 400;
+    finish(&link);
+    ck_assert_uint_eq(link.most_in_flight, 2);
+}
+END_TEST
+
 START_TEST(window_shrinks_when_the_link_becomes_slow) {
     struct link link;
     set_up(&link, 1);
@@ -234,6 +248,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, node_with_128_mib_keeps_one_chunk_in_memory);
     tcase_add_test(tcase, fast_and_distant_link_is_filled);
     tcase_add_loop_test(tcase, heartbeats_wait_for_no_more_than_a_chunk_and_a_round_trip, 0, 5);
+    tcase_add_test(tcase, one_quick_chunk_does_not_open_the_window);
     tcase_add_test(tcase, window_shrinks_when_the_link_becomes_slow);
     tcase_add_loop_test(tcase, memory_of_either_node_limits_the_window, 0, 2);
     tcase_add_test(tcase, follower_of_an_older_release_gets_one_chunk_at_a_time);
