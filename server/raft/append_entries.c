@@ -170,12 +170,6 @@ static void refuse_expired(struct raft *raft, uint64_t now_ms) {
     }
 }
 
-/* Rejects the held requests, and holds no others until the log matches the leader's again. */
-static void end_stream(struct raft *raft) {
-    raft->stream_begun = false;
-    refuse_expired(raft, UINT64_MAX);
-}
-
 /* Returns true for the heartbeat of a leader that knows of no common entry in its log: it has added this server again, or
  * has compacted the entries that matched. Such a leader needs a rejection to find the follower's next entry. */
 static bool is_heartbeat_without_match(const struct raft_message *request) {
@@ -188,7 +182,7 @@ void append_entries_receive(struct raft *raft, const struct raft_message *reques
         return;
     }
     if (is_heartbeat_without_match(request)) {
-        end_stream(raft);
+        refuse_expired(raft, UINT64_MAX);
     }
     bool gap = request->append_entries.prev.index > log_last_index(&raft->log);
     if (gap && raft->stream_begun && reorder_hold(&raft->reorder, request, raft->now_ms + hold_ms(raft, request))) {
@@ -203,5 +197,6 @@ void append_entries_tick(struct raft *raft) {
 }
 
 void append_entries_new_term(struct raft *raft) {
-    end_stream(raft);
+    raft->stream_begun = false;
+    refuse_expired(raft, UINT64_MAX);
 }

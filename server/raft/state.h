@@ -48,7 +48,7 @@ struct raft {
     bool stranger;                 /* raft_set_stranger. */
 
     /* Follower (append_entries.c). */
-    bool stream_begun; /* This term's leader has found a common entry in the log: a gap is then likely an overtaking. */
+    bool stream_begun; /* An AppendEntries of this term's leader has been accepted: a gap is then likely an overtaking. */
     struct reorder reorder;
 
     /* Leader (replication.c, read_index.c). One progress for each other server of the configuration, and for servers that

@@ -330,9 +330,8 @@ START_TEST(heartbeat_without_a_match_ends_the_hold) {
     assert_matches(APPEND(h, .term = 2, .prev = ID(0, 0)), 0);
     ck_assert_uint_eq(h->sent_count, 2);
     assert_refused(h->sent[0], 2, 0);
-    assert_refused(APPEND(h, .term = 2, .prev = ID(5, 2), .entries = "2"), 2, 0);
 
-    APPEND(h, .term = 2, .prev = ID(1, 1), .entries = "2"); /* The logs match again. */
+    /* Such a heartbeat may be late, as after a snapshot. Later requests that overtake each other must still be held. */
     RECEIVE(h, .term = 2, .prev = ID(5, 2), .entries = "2");
     harness_turn(h);
     ck_assert_uint_eq(h->sent_count, 0);
