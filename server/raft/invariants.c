@@ -44,6 +44,7 @@ static void check_progress(const struct raft *raft) {
         assert(peer->next_index <= log_last_index(&raft->log) + 1);
         assert(peer->commit_told <= raft->commit_index);
         assert(progress_entries_in_flight(peer) <= raft->options.max_in_flight);
+        assert(peer->in_flight_count <= raft->options.max_in_flight + RAFT_HEARTBEATS_IN_FLIGHT);
         assert(peer->state == RAFT_SNAPSHOT || peer->snapshot_round == 0);
         assert(peer->state != RAFT_SNAPSHOT || progress_entries_in_flight(peer) == 0);
     }

@@ -14,6 +14,7 @@ void progress_sent(struct progress *progress, struct progress_request request) {
     progress->in_flight[progress->in_flight_count++] = request;
     if (request.heartbeat) {
         progress->heartbeats_in_flight++;
+        progress->notices_in_flight += request.notice ? 1 : 0;
     }
 }
 
@@ -27,6 +28,7 @@ bool progress_ended(struct progress *progress, raft_round round, struct progress
         if (out_request->heartbeat) {
             assert(progress->heartbeats_in_flight > 0);
             progress->heartbeats_in_flight--;
+            progress->notices_in_flight -= out_request->notice ? 1 : 0;
         }
         return true;
     }

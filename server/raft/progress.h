@@ -8,7 +8,7 @@
  *        |                     |
  *        +-----> SNAPSHOT -----+              it needs entries at or below the log's base; it has installed
  *
- * In PROBE one AppendEntries is out at a time and next_index moves only with answers. In REPLICATE entries are sent ahead:
+ * In PROBE one probe is out at a time and next_index moves only with answers. In REPLICATE entries are sent ahead:
  * next_index moves with sending, up to max_in_flight unanswered requests. In SNAPSHOT (ch. 5) no entries are on the way:
  * one RAFT_INSTALL_SNAPSHOT is, or waits for the next heartbeat because the last has failed. What was compacted while it
  * was on its way leads back to SNAPSHOT. Heartbeats travel beside all. */
@@ -17,6 +17,8 @@
 
 #include "server/raft/raft.h"
 
+enum { PROGRESS_NOTICES_IN_FLIGHT = 2 }; /* Unanswered commit notices per follower. */
+
 /* One unanswered AppendEntries. */
 struct progress_request {
     raft_round round;
@@ -24,6 +26,7 @@ struct progress_request {
     raft_index last; /* prev + number of entries: what a success acknowledges. */
     bool heartbeat;  /* Empty and sent beside the entries. */
     uint64_t sent_ms;
+    bool notice; /* A heartbeat that is sent only for its commit index. */
 };
 
 /* How a new voter catches up (§4.2.1): a round ends when it has what was the whole log at the round's beginning. */
@@ -67,6 +70,7 @@ struct progress {
 
     size_t in_flight_count;
     size_t heartbeats_in_flight; /* Of the in_flight_count. */
+    size_t notices_in_flight;    /* The commit notices among the heartbeats in flight. */
     struct progress_request in_flight[RAFT_IN_FLIGHT_MAX + RAFT_HEARTBEATS_IN_FLIGHT];
 };
 

@@ -95,7 +95,7 @@ typedef uint64_t raft_write;   /* Names a write to disk; 0 means none. */
 enum {
     RAFT_MEMBERS_MAX = 31,            /* Servers in a configuration. */
     RAFT_IN_FLIGHT_MAX = 16,          /* The largest max_in_flight. */
-    RAFT_HEARTBEATS_IN_FLIGHT = 2,    /* Unanswered heartbeats per follower, besides max_in_flight. */
+    RAFT_HEARTBEATS_IN_FLIGHT = 2,    /* Unanswered AppendEntries per follower, besides max_in_flight. */
     RAFT_LEASE_DRIFT_PERCENT = 10,    /* How much shorter than promised a lease is taken. */
     RAFT_CATCH_UP_SILENCE_MS = 10000, /* A new voter that makes no progress for so long is given up (§4.2.1). */
     RAFT_CATCH_UP_ROUNDS_MAX = 100,   /* So is one that needs more rounds than this. */

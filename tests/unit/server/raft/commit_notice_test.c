@@ -2,6 +2,7 @@
 #include "tests/support/check_main.h"
 
 #include "server/raft/commit_pacer.h"
+#include "server/raft/progress.h"
 #include "tests/unit/server/raft/harness.h"
 
 enum { FIRST_INDEX = 3 /* The index of the first proposal, after the configuration and the leader's no-op. */ };
@@ -144,10 +145,10 @@ START_TEST(notice_is_sent_once_however_it_ends) {
 }
 END_TEST
 
-START_TEST(notice_waits_for_a_free_heartbeat_slot) {
+START_TEST(notices_in_flight_are_limited) {
     struct harness *h = start_idle_leader(0);
     struct raft_message notice;
-    for (int i = 0; i < RAFT_HEARTBEATS_IN_FLIGHT; i++) {
+    for (int i = 0; i < PROGRESS_NOTICES_IN_FLIGHT; i++) {
         commit_entry(h);
         notice = expect_notice(h, 2, h->commit_index);
     }
@@ -155,6 +156,48 @@ START_TEST(notice_waits_for_a_free_heartbeat_slot) {
     assert_silent(h, 2);
     harness_succeed(h, notice);
     expect_notice(h, 2, h->commit_index);
+    harness_stop(h);
+}
+END_TEST
+
+/* On a distant link, a client that writes and then reads would wait for two round trips. */
+START_TEST(read_does_not_wait_for_notices_in_flight) {
+    struct harness *h = start_idle_leader(0);
+    for (int i = 0; i < PROGRESS_NOTICES_IN_FLIGHT; i++) {
+        commit_entry(h);
+    }
+    ck_assert(raft_read(h->raft, 7));
+    harness_turn(h);
+    assert_range(append_to(h, 2), h->commit_index, 0);
+    harness_stop(h);
+}
+END_TEST
+
+START_TEST(notice_does_not_wait_for_heartbeats_in_flight) {
+    struct harness *h = start_idle_leader(0);
+    for (int i = 0; i < RAFT_HEARTBEATS_IN_FLIGHT; i++) {
+        harness_pass(h, HEARTBEAT_MS);
+    }
+    commit_entry(h);
+    expect_notice(h, 2, FIRST_INDEX);
+    harness_stop(h);
+}
+END_TEST
+
+/* A host of the library may have space for no more requests than raft.h names. */
+START_TEST(notices_do_not_raise_the_total_of_requests_in_flight) {
+    struct harness *h = LEADER(.voters = 3, .in_flight = 1);
+    harness_pass(h, HEARTBEAT_MS);
+    harness_succeed_all(h);
+    for (int i = 0; i < PROGRESS_NOTICES_IN_FLIGHT; i++) {
+        commit_entry(h);
+    }
+    harness_pass(h, HEARTBEAT_MS);
+    struct raft_message heartbeat = append_to(h, 2);
+    propose_entry(h);
+    assert_silent(h, 2);
+    harness_succeed(h, heartbeat);
+    assert_range(append_to(h, 2), h->commit_index, 1);
     harness_stop(h);
 }
 END_TEST
@@ -265,7 +308,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, first_commit_of_a_new_leader_is_reported_at_once);
     tcase_add_test(tcase, entries_of_the_same_turn_replace_the_notice);
     tcase_add_loop_test(tcase, notice_is_sent_once_however_it_ends, 0, 3);
-    tcase_add_test(tcase, notice_waits_for_a_free_heartbeat_slot);
+    tcase_add_test(tcase, notices_in_flight_are_limited);
+    tcase_add_test(tcase, read_does_not_wait_for_notices_in_flight);
+    tcase_add_test(tcase, notice_does_not_wait_for_heartbeats_in_flight);
+    tcase_add_test(tcase, notices_do_not_raise_the_total_of_requests_in_flight);
     tcase_add_test(tcase, idle_leader_wakes_and_sends_only_for_heartbeats);
     tcase_add_test(tcase, later_notices_of_a_burst_wait_for_a_pause);
     tcase_add_test(tcase, each_commit_postpones_the_pause);
