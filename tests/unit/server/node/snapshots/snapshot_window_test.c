@@ -19,7 +19,7 @@ static const struct {
     {40000, 80001, 1},   /* The bytes take longer than the round trip, */
     {40000, 80000, 2},   /* and just as long. */
     {150000, 192000, 4}, /* 100 Mbit/s. */
-    {40000, 44000, 11},  /* 1 Gbit/s. */
+    {40000, 44000, 8},   /* 1 Gbit/s. */
     {150000, 154000, SNAPSHOT_WINDOW_MAX},
     {40000, 40000, SNAPSHOT_WINDOW_MAX},
 };
@@ -38,7 +38,7 @@ START_TEST(slow_chunks_shrink_the_window_only_if_no_quick_one_is_recent) {
     snapshot_window_record(&window, QUICK_US, SNAPSHOT_WINDOW_MAX, ROUND_TRIP_US, 1000);
     snapshot_window_record(&window, QUICK_US, SNAPSHOT_WINDOW_MAX, ROUND_TRIP_US, 1100);
     snapshot_window_record(&window, SLOW_US, SNAPSHOT_WINDOW_MAX, ROUND_TRIP_US, 1100 + memory_ms - 1);
-    ck_assert_uint_eq(window.chunks, 11);
+    ck_assert_uint_eq(window.chunks, 8);
     snapshot_window_record(&window, SLOW_US, SNAPSHOT_WINDOW_MAX, ROUND_TRIP_US, 1100 + memory_ms);
     ck_assert_uint_eq(window.chunks, 1);
 }
@@ -138,11 +138,14 @@ START_TEST(fast_and_distant_link_is_filled) {
 END_TEST
 
 START_TEST(heartbeats_wait_for_no_more_than_a_chunk_and_a_round_trip) {
-    static const uint64_t chunk_ms[] = {5, 15, 40, 41, 400};
+    static const struct {
+        uint64_t chunk_ms;
+        size_t window;
+    } links[] = {{5, 8}, {15, 2}, {40, 2}, {41, 1}, {400, 1}};
     struct link link;
-    set_up(&link, chunk_ms[_i]);
+    set_up(&link, links[_i].chunk_ms);
     finish(&link);
-    ck_assert_uint_eq(link.most_in_flight, 1 + (ROUND_TRIP_MS / link.chunk_ms));
+    ck_assert_uint_eq(link.most_in_flight, links[_i].window);
     ck_assert_uint_le(link.heartbeat_wait_ms, link.chunk_ms + ROUND_TRIP_MS);
 }
 END_TEST
