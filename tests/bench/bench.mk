@@ -3,6 +3,12 @@ load_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/bench/load/*.c))
 $(BUILD)/load: $(load_objects)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lnghttp2 -lgnutls
 
+# The long links of distant.py.
+$(BUILD)/relay: $(BUILD)/tests/bench/relay/main.o
+	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^
+
+bench bench-smoke: $(BUILD)/relay
+
 # A replicated map on libraft, as a baseline for raftd.
 peer_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/bench/peers/*.c))
 $(BUILD)/libraft-map: $(peer_objects)
