@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -16,6 +17,7 @@ from pathlib import Path
 from unittest import mock
 
 import cells
+import distant
 import expiry
 import flame
 import gateway
@@ -38,6 +40,7 @@ import replay
 import tabs
 import tls
 from cost import ratios
+from network import why_not
 from program_maps import RaftdMap, Setup
 from program_systems import LANGUAGES, System, list_systems
 from servers import Raftd, fill, get, load
@@ -332,6 +335,24 @@ class Latency(unittest.TestCase):
         table = latency.format_beside_etcd({"fast": [1, 4, 30], "slow": [1, 4.5, 5]}, dict.fromkeys(("fast", "slow"), [2, 5, 10]), "3.5.16")
         self.assertEqual(table.splitlines()[2:], ["| fast | 4.00 (30.00) | 5.00 (10.00) | 0.80 (3.00) | met |",
                                                   "| slow | 4.50 (5.00) | 5.00 (10.00) | 0.90 (0.50) | **missed** |"])
+
+
+class Distant(unittest.TestCase):
+    def test_a_lag_ends_with_the_first_sample_that_has_the_write(self):
+        samples = [(1, 0.0), (1, 2.0), (3, 4.0), (3, 5.0), (4, 6.0)]
+        self.assertEqual(distant.compute_lags([(2, 1.0), (3, 3.0), (4, 7.0)], samples), [3.0, 1.0, 0.0])
+
+    def test_every_row_is_measured_through_the_relay(self):
+        if reason := why_not() or (not os.path.exists("/dev/net/tun") and "there are no TUN devices"):
+            self.skipTest(reason)
+        with tempfile.TemporaryDirectory() as folder:
+            settings = {"BENCH": "distant", "BENCH_ONLY": "lag|snapshot|slowest|calls|large-tuned", "BENCH_SYSTEMS": "raftd",
+                        "BENCH_ROUNDS": "1", "BENCH_SECONDS": "0.1", "BENCH_STATE_MEGABYTES": "2", "BENCH_OUTPUT": folder}
+            output = subprocess.check_output([os.path.join(HERE, "run"), os.environ["RAFTD"], os.environ["LOAD"]],
+                                             env={**os.environ, **settings}, text=True)
+        figures = {name: float(value) for name, value in re.findall(r"^\| (.+) \| ([\d.]+) \|$", output, re.MULTILINE)}
+        self.assertEqual(len(figures), 14, output)
+        self.assertGreaterEqual(figures["write, at a follower, round trips"], 2)
 
 
 class Cost(unittest.TestCase):

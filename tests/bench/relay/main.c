@@ -3,9 +3,10 @@
  * Site N has the device wanN, and an IPv4 address that ends in N. The caller moves the devices into network namespaces
  * once the relay has printed "ready". They disappear when the relay ends.
  *
- * Without a limit on the rate, the devices offload segmentation, so that one system call moves up to 64 KB. TCP still counts
- * its window in segments of an ordinary MTU, so slow start takes as many round trips as on a real link. */
+ * Without a limit on the rate, the devices offload segmentation, so that one system call moves up to 64 KB. TCP still
+ * counts its window in segments of an ordinary MTU, so slow start takes as many round trips as on a real link. */
 #include <err.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <linux/virtio_net.h>
@@ -22,11 +23,10 @@
 #include <time.h>
 #include <unistd.h>
 
-static const char USAGE[] =
-    "usage: relay MEGABITS QUEUE_MS ROUND_TRIP_MS...\n"
-    "  MEGABITS       the rate of each link in each direction, per second; 0: no limit\n"
-    "  QUEUE_MS       a packet that would wait longer than this for its link is dropped\n"
-    "  ROUND_TRIP_MS  one for each site; a link has the larger time of its two sites";
+static const char USAGE[] = "usage: relay MEGABITS QUEUE_MS ROUND_TRIP_MS...\n"
+                            "  MEGABITS       the rate of each link in each direction, per second; 0: no limit\n"
+                            "  QUEUE_MS       a packet that would wait longer than this for its link is dropped\n"
+                            "  ROUND_TRIP_MS  one for each site; a link has the larger time of its two sites";
 
 enum {
     SITES_MAX = 8,
@@ -127,8 +127,8 @@ static const struct packet *deliver_packets(struct link *link, int device) {
     const double now_s = read_clock_s();
     struct packet *packet;
     while ((packet = STAILQ_FIRST(&link->packets)) != NULL && packet->arrival_s <= now_s) {
-        if (write(device, packet->bytes, packet->size) < 0) {
-            warn("lost a packet");
+        if (write(device, packet->bytes, packet->size) < 0 && errno != EIO) { /* EIO: the device is not up yet. */
+            err(1, "cannot deliver a packet");
         }
         STAILQ_REMOVE_HEAD(&link->packets, next);
         free(packet);
