@@ -463,14 +463,17 @@ static void report_contradiction(const struct checkup *checkup, const struct che
 }
 
 /* Reports a member that is behind, and has made no progress in CHECKUP_APART_MS. Entries that were appended in that time do
- * not count. A disk that accepts no entries has its own finding. */
+ * not count. A disk that accepts no entries has its own finding.
+ *
+ * One percent of a large snapshot can take longer than that, so any received part counts as progress. If the transfer stops
+ * later, the member reports that it is not ready. */
 static void check_progress(const struct checkup *checkup, const struct checkup_node *node,
                            struct checkup_findings *findings) {
     const struct checkup_peer *before = checkup_find_peer(checkup, 0, node->id);
     const struct checkup_peer *after = checkup_find_peer(checkup, 1, node->id);
     uint64_t last = checkup->leader_last_index;
     bool moves = before == NULL || after == NULL || before->match_index != after->match_index ||
-                 before->snapshot_percent != after->snapshot_percent;
+                 before->snapshot_percent > 0 || after->snapshot_percent > 0;
     if (moves || node->full || node->files_deleted || node->stalled || after->match_index >= last ||
         !checkup_takes_part(checkup, node)) {
         return;

@@ -1036,6 +1036,18 @@ START_TEST(who_has_not_got_what_was_written_a_moment_ago_is_not_stuck) {
 }
 END_TEST
 
+START_TEST(member_is_not_stuck_within_one_percent_of_a_snapshot) {
+    given_a_healthy_cluster();
+    checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 0;
+    found("voter_stuck", CHECKUP_WARNING, 3); /* No chunk has arrived. */
+    checkup->peers[0][1].snapshot_percent = checkup->peers[1][1].snapshot_percent = 1;
+    nothing_is_found();
+    checkup->peers[0][1].snapshot_percent = checkup->peers[1][1].snapshot_percent = 100; /* It loads the state. */
+    nothing_is_found();
+    end();
+}
+END_TEST
+
 START_TEST(who_has_forgotten_what_it_acknowledged_is_told) {
     given_a_healthy_cluster();
     checkup->nodes[2].last_index = 30; /* The leader believes that it has all, so it does not lag. */
@@ -1794,6 +1806,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, certificates_are_told_of_in_time);
     tcase_add_test(tcase, who_lags_and_does_not_move_is_stuck);
     tcase_add_test(tcase, who_has_not_got_what_was_written_a_moment_ago_is_not_stuck);
+    tcase_add_test(tcase, member_is_not_stuck_within_one_percent_of_a_snapshot);
     tcase_add_test(tcase, who_has_forgotten_what_it_acknowledged_is_told);
     tcase_add_test(tcase, clocks_that_run_at_another_rate_are_told_when_it_is_certain);
     tcase_add_test(tcase, another_time_of_day_is_a_hint);
