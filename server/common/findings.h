@@ -58,7 +58,7 @@ static const struct finding_kind finding_member_unstarted = {"member_unstarted",
 static const struct finding_kind finding_not_added = {"not_added", CHECKUP_HINT};
 /* A voter lags, and makes no progress. */
 static const struct finding_kind finding_voter_stuck = {"voter_stuck", CHECKUP_WARNING};
-/* A learner lags, and makes no progress. */
+/* A learner lags so far that it is not ready, and makes no progress. */
 static const struct finding_kind finding_learner_stuck = {"learner_stuck", CHECKUP_WARNING};
 /* A member stays far behind the leader. */
 static const struct finding_kind finding_member_behind = {"member_behind", CHECKUP_WARNING};

@@ -995,6 +995,10 @@ START_TEST(who_lags_and_does_not_move_is_stuck) {
     checkup->nodes[1].voter = false; /* One voter is told of; it comes after. */
     strcpy(checkup->nodes[1].role, "learner");
     checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 39;
+    checkup->nodes[2].was_ready = true; /* It is within seconds of the leader. */
+    judge();
+    ck_assert_uint_eq(findings->count, 1);
+    checkup->nodes[2].was_ready = false;
     judge();
     ck_assert_uint_eq(findings->count, 2);
     ck_assert_str_eq(findings->list[1].code, "learner_stuck");
