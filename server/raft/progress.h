@@ -8,7 +8,7 @@
  *        |                     |
  *        +-----> SNAPSHOT -----+              it needs entries at or below the log's base; it has installed
  *
- * In PROBE one probe is out at a time and next_index moves only with answers. In REPLICATE entries are sent ahead:
+ * In PROBE one probe is in flight, and next_index moves only with responses. In REPLICATE entries are sent ahead:
  * next_index moves with sending, up to max_in_flight unanswered requests. In SNAPSHOT (ch. 5) no entries are on the way:
  * one RAFT_INSTALL_SNAPSHOT is, or waits for the next heartbeat because the last has failed. What was compacted while it
  * was on its way leads back to SNAPSHOT. Heartbeats travel beside all. */

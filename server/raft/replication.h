@@ -12,7 +12,7 @@ void replication_tick(struct raft *raft);
 void replication_receive_answer(struct raft *raft, const struct raft_message *answer);
 void replication_send_failed(struct raft *raft, raft_node_id to, raft_round round);
 
-/* At the end of a turn: sends every follower the entries and the commit index that it lacks, as far as there is room. */
+/* At the end of a turn: sends every follower the entries and the commit index that it lacks, within its limits. */
 void replication_flush(struct raft *raft);
 
 /* Every peer is sent a heartbeat, as soon as there is room for one. */

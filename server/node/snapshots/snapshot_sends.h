@@ -7,7 +7,7 @@
  *
  * The consensus module asks for a transfer once; a failed one it asks for again with its next heartbeat, and that goes on
  * from what the follower has stored, also after the follower's death. Chunks travel beside heartbeats and everything else,
- * several at a time on a distant link (snapshot_window.h). Who is there to receive it is found out before the file is
+ * several at a time on a distant link (snapshot_window.h). The leader probes the follower before the file is
  * opened; an open file is checked once, shared by all transfers of it, and read by jobs.
  *
  * Installed is not enough: the follower then needs the log after the snapshot. Both are kept until it has followed past it,
