@@ -65,7 +65,7 @@ static bool find_new_entries(struct raft *raft, const struct raft_append_entries
     return i == request->entry_count || request->entries[i].id.index > raft->commit_index;
 }
 
-static void truncate(struct raft *raft, raft_index index) {
+static void truncate_log(struct raft *raft, raft_index index) {
     raft_trace(raft, true, "truncates its log from=%" PRIu64 " last=%" PRIu64, index, log_last_index(&raft->log));
     log_truncate(&raft->log, index);
     output_truncate(&raft->output, index);
@@ -85,7 +85,7 @@ static void accept(struct raft *raft, const struct raft_message *request) {
         return;
     }
     if (first_new < append->entry_count && append->entries[first_new].id.index <= log_last_index(&raft->log)) {
-        truncate(raft, append->entries[first_new].id.index);
+        truncate_log(raft, append->entries[first_new].id.index);
     }
     for (size_t i = first_new; i < append->entry_count; i++) {
         raft_append(raft, &append->entries[i]);
