@@ -514,8 +514,10 @@ START_TEST(early_chunk_that_waits_in_vain_is_rejected) {
     struct installing now = begin_without_transfer(33);
     const struct storage_snapshot snapshot = newest(now);
     char *bytes = bytes_of(now, &snapshot);
-    const struct packet *early = send_ahead(now, &snapshot, 10, bytes);
-    cluster_run(now.cluster, _i == BY_TIMEOUT ? SNAPSHOT_SENDS_CALL_MS - 1 : HEARTBEAT_MS);
+    const struct packet *early = send_ahead(now, &snapshot, 20, bytes);
+    cluster_run(now.cluster, HEARTBEAT_MS);
+    give(now, &snapshot, 0, bytes, 10); /* It leaves a gap, and does not extend the wait. */
+    cluster_run(now.cluster, _i == BY_TIMEOUT ? SNAPSHOT_SENDS_CALL_MS - HEARTBEAT_MS - 1 : 0);
     ck_assert_int_eq(early->state, PACKET_ARRIVED);
     if (_i == BY_NEW_ATTEMPT) {
         give(now, &snapshot, 0, NULL, 0);

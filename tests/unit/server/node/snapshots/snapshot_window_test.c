@@ -204,6 +204,26 @@ START_TEST(follower_of_an_older_release_gets_one_chunk_at_a_time) {
 }
 END_TEST
 
+static void inflate_stored(void *context, const struct member *member, size_t to, const struct message_answer *response) {
+    (void)context, (void)member, (void)to;
+    if (response->kind == MESSAGE_INSTALL_SNAPSHOT) {
+        ((struct message_answer *)response)->install.stored = RAFT_NUMBER_MAX;
+    }
+}
+
+START_TEST(report_of_more_bytes_than_the_file_has_is_not_believed) {
+    struct link link;
+    set_up(&link, 1);
+    link.now.cluster->replied = inflate_stored;
+    cluster_start(link.now.cluster, link.now.sleeper);
+    cluster_run(link.now.cluster, ELECTION_MS);
+    ck_assert_uint_gt(link.requests, 0);
+    ck_assert_int_eq(snapshot_sends_percent(cluster_node(link.now.cluster, link.now.leader), link.now.sleeper + 1), 0);
+    link.now.cluster->replied = NULL;
+    finish(&link);
+}
+END_TEST
+
 START_TEST(late_or_repeated_chunks_are_not_sent_again) {
     static const struct cluster_fate faults[] = {
         {.delay_ms = 3}, {.delay_ms = 300}, {.doubled = true}, {.doubled = true, .delay_ms = 10}};
@@ -255,6 +275,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, window_shrinks_when_the_link_becomes_slow);
     tcase_add_loop_test(tcase, memory_of_either_node_limits_the_window, 0, 2);
     tcase_add_test(tcase, follower_of_an_older_release_gets_one_chunk_at_a_time);
+    tcase_add_test(tcase, report_of_more_bytes_than_the_file_has_is_not_believed);
     tcase_add_loop_test(tcase, late_or_repeated_chunks_are_not_sent_again, 0, 4);
     tcase_add_test(tcase, transfer_resumes_at_a_lost_chunk);
     tcase_add_test(tcase, transfer_resumes_after_the_follower_restarts_with_chunks_in_flight);
