@@ -68,6 +68,9 @@ static void write_peers(const struct api *api, const struct node_status *status,
                                  api->now_ms > peer->last_contact_ms ? api->now_ms - peer->last_contact_ms : 0);
         const bool has_percent = peer->state == RAFT_SNAPSHOT && status->snapshot_percent[i] >= 0;
         write_number_or_null(writer, "snapshot_percent", has_percent ? (uint64_t)status->snapshot_percent[i] : UINT64_MAX);
+        if (has_percent) {
+            json_write_member_bool(writer, "snapshot_stalled", status->snapshot_stalled[i]);
+        }
         json_write_object_end(writer);
     }
     json_write_array_end(writer);

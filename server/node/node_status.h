@@ -96,6 +96,7 @@ struct node_status {
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Empty: waiting. */
     struct raft_status raft;                      /* Zeroed while waiting. */
     int snapshot_percent[RAFT_MEMBERS_MAX];       /* As raft.peers: how much of a snapshot each has; -1: it gets none. */
+    bool snapshot_stalled[RAFT_MEMBERS_MAX];      /* For each of raft.peers: its snapshot makes no progress. */
     raft_index cluster_commit_index; /* As the leader knows it, even beyond this log; 0 while there is no leader. */
     raft_index applied_index;
     raft_term applied_term;

@@ -229,6 +229,7 @@ struct checkup_peer {
     uint64_t match_index;
     uint64_t last_contact_ms;
     uint64_t snapshot_percent; /* Also 0 if no snapshot is being sent. */
+    bool snapshot_advances;    /* The leader reports a transfer that has not stalled. A leader before 1.2.0 does not. */
 };
 
 /* A member that was added and has not started. */

@@ -465,16 +465,15 @@ static void report_contradiction(const struct checkup *checkup, const struct che
 /* Reports a member that is behind, and has made no progress in CHECKUP_APART_MS. Entries that were appended in that time do
  * not count. A disk that accepts no entries has its own finding.
  *
- * One percent of a large snapshot can take longer than that, so any received part counts as progress. If the transfer stops
- * later, the member reports that it is not ready. So does a learner that lags for more than a few seconds. A shorter stall
- * is normal on a distant link, where new connections are slow at first. */
+ * On a distant link, such a stall is normal, because new connections are slow at first. One percent of a snapshot can
+ * take longer, too. So a learner is not reported while it is ready, and the leader judges the progress of a snapshot. */
 static void check_progress(const struct checkup *checkup, const struct checkup_node *node,
                            struct checkup_findings *findings) {
     const struct checkup_peer *before = checkup_find_peer(checkup, 0, node->id);
     const struct checkup_peer *after = checkup_find_peer(checkup, 1, node->id);
     uint64_t last = checkup->leader_last_index;
     bool moves = before == NULL || after == NULL || before->match_index != after->match_index ||
-                 before->snapshot_percent > 0 || after->snapshot_percent > 0;
+                 before->snapshot_percent != after->snapshot_percent || after->snapshot_advances;
     const bool keeps_up = !node->voter && node->was_ready;
     if (moves || keeps_up || node->full || node->files_deleted || node->stalled || after->match_index >= last ||
         !checkup_takes_part(checkup, node)) {

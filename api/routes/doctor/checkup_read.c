@@ -245,6 +245,7 @@ static void read_peers(struct checkup *checkup, size_t time, const cJSON *status
             response_json_number(element, "match_index", &peer.match_index) &&
             response_json_number(element, "last_contact_ms", &peer.last_contact_ms)) {
             response_json_number(element, "snapshot_percent", &peer.snapshot_percent);
+            peer.snapshot_advances = cJSON_IsFalse(cJSON_GetObjectItemCaseSensitive(element, "snapshot_stalled"));
             checkup->peers[time][count++] = peer;
         }
     }

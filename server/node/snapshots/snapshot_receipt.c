@@ -95,7 +95,8 @@ static void reject_early_chunks(struct node *node, bool all) {
         const struct snapshot_receipt_early *early = &receipt->early[i - 1];
         if (all || early->piece.install.term != raft_current_term(node->core) || node_is_due(node, early->deadline_ms)) {
             const struct snapshot_receipt_piece piece = remove_early_chunk(receipt, i - 1);
-            refuse_piece(node, &piece, PROBLEM_NOT_READY, "an earlier chunk has not arrived");
+            refuse_piece(node, &piece, PROBLEM_NOT_READY,
+                         node->shutting_down ? "the node is shutting down" : "an earlier chunk has not arrived");
             buffer_release(piece.install.buffer);
         }
     }

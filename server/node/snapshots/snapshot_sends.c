@@ -502,13 +502,16 @@ void snapshot_sends_answered(struct node *node, const struct call *call, const s
 
 /* -- The turn -- */
 
+static uint64_t last_progress_ms(const struct snapshot_send *send) {
+    return send->progress_ms != 0 ? send->progress_ms : send->began_ms;
+}
+
 /* When nothing is kept for it any more, unless it comes further. A new voter that does not is given up before (§4.2.1): a
  * transfer that begins anew would count as progress. */
 static uint64_t patient_until_ms(const struct node *node, const struct snapshot_send *send) {
     uint64_t patience_ms = (uint64_t)SNAPSHOT_SENDS_PATIENCE_FACTOR * node->options.election_timeout_ms;
     uint64_t least_ms = 2 * RAFT_CATCH_UP_SILENCE_MS;
-    uint64_t since_ms = send->progress_ms != 0 ? send->progress_ms : send->began_ms;
-    return since_ms + (patience_ms > least_ms ? patience_ms : least_ms);
+    return last_progress_ms(send) + (patience_ms > least_ms ? patience_ms : least_ms);
 }
 
 static const struct raft_peer_status *find_peer(const struct raft_status *status, raft_node_id id) {
@@ -583,6 +586,11 @@ raft_index snapshot_sends_keep_after(const struct node *node) {
 int snapshot_sends_percent(const struct node *node, raft_node_id to) {
     const struct snapshot_send *send = find(node, to);
     return send != NULL && send->file != NULL ? (int)(send->stored * 100 / send->file->snapshot.length) : -1;
+}
+
+bool snapshot_sends_is_stalled(const struct node *node, raft_node_id to) {
+    const struct snapshot_send *send = find(node, to);
+    return send != NULL && node->now_ms >= last_progress_ms(send) + SNAPSHOT_SENDS_CALL_MS;
 }
 
 /* -- Invariants -- */

@@ -107,6 +107,8 @@ void snapshot_sends_answered(struct node *node, const struct call *call, const s
 raft_index snapshot_sends_keep_after(const struct node *node);
 /* How much of a snapshot `to` has; -1: it gets none. */
 int snapshot_sends_percent(const struct node *node, raft_node_id to);
+/* Returns true if the transfer to `to` has made no progress for as long as a chunk may take. */
+bool snapshot_sends_is_stalled(const struct node *node, raft_node_id to);
 
 void snapshot_sends_check_invariants(const struct node *node);
 

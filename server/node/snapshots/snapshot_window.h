@@ -1,8 +1,9 @@
 /* Decides how many chunks of a snapshot are in flight to a follower.
  *
  * A chunk takes a round trip, plus the time in which the link carries its bytes. The window has as many chunks as the link
- * carries in that total time, rounded down to a power of two. So a fast and distant link stays busy, and heartbeats queue
- * for at most a round trip longer than behind one chunk. On a slow or a short link, the window is one chunk.
+ * carries in that total time, rounded down to a power of two. So a fast and distant link stays busy. While its rate is
+ * steady, heartbeats queue for at most a round trip longer than behind one chunk. On a slow or a short link, the window is
+ * one chunk.
  *
  * A chunk can be late for other reasons, such as a new connection, so the quickest recent chunk counts. It can also be
  * quick on a slow link, if a traffic shaper allows bursts. So the window grows only to twice the number of chunks that the

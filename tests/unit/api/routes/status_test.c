@@ -161,6 +161,13 @@ START_TEST(a_leader_tells_of_its_peers) {
                                  "\"state\":\"probe\",\"match_index\":0,\"next_index\":1,"
                                  "\"last_contact_ms\":5000,\"snapshot_percent\":null}]"));
     reply_free(&reply);
+
+    raft->peers[1].state = RAFT_SNAPSHOT;
+    harness->node->status.snapshot_percent[1] = 24;
+    harness->node->status.snapshot_stalled[1] = true;
+    reply = get(harness, "/v1/status");
+    ck_assert_ptr_nonnull(strstr(reply.body, "\"snapshot_percent\":24,\"snapshot_stalled\":true}]"));
+    reply_free(&reply);
     harness_end(harness);
 }
 END_TEST

@@ -1040,14 +1040,23 @@ START_TEST(who_has_not_got_what_was_written_a_moment_ago_is_not_stuck) {
 }
 END_TEST
 
-START_TEST(member_is_not_stuck_within_one_percent_of_a_snapshot) {
+START_TEST(leader_judges_whether_a_snapshot_has_stalled) {
+    static const char *const reports[] = {",\"snapshot_stalled\":false", ",\"snapshot_stalled\":true", ""};
     given_a_healthy_cluster();
-    checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 0;
-    found("voter_stuck", CHECKUP_WARNING, 3); /* No chunk has arrived. */
-    checkup->peers[0][1].snapshot_percent = checkup->peers[1][1].snapshot_percent = 1;
-    nothing_is_found();
-    checkup->peers[0][1].snapshot_percent = checkup->peers[1][1].snapshot_percent = 100; /* It loads the state. */
-    nothing_is_found();
+    const struct checkup_clock clock = checkup->nodes[0].clocks[0];
+    char status[320];
+    snprintf(status, sizeof status,
+             "{\"id\":1,\"cluster_id\":\"" CLUSTER "\",\"role\":\"leader\",\"term\":3,\"last_index\":40,\"peers\":"
+             "[{\"id\":2,\"match_index\":40,\"last_contact_ms\":2},"
+             "{\"id\":3,\"match_index\":0,\"last_contact_ms\":2,\"snapshot_percent\":24%s}]}",
+             reports[_i]);
+    take_status(0, 0, status, &clock, true);
+    take_status(0, 1, status, &clock, true);
+    if (_i == 0) {
+        nothing_is_found();
+    } else {
+        found("voter_stuck", CHECKUP_WARNING, 3);
+    }
     end();
 }
 END_TEST
@@ -1810,7 +1819,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, certificates_are_told_of_in_time);
     tcase_add_test(tcase, who_lags_and_does_not_move_is_stuck);
     tcase_add_test(tcase, who_has_not_got_what_was_written_a_moment_ago_is_not_stuck);
-    tcase_add_test(tcase, member_is_not_stuck_within_one_percent_of_a_snapshot);
+    tcase_add_loop_test(tcase, leader_judges_whether_a_snapshot_has_stalled, 0, 3);
     tcase_add_test(tcase, who_has_forgotten_what_it_acknowledged_is_told);
     tcase_add_test(tcase, clocks_that_run_at_another_rate_are_told_when_it_is_certain);
     tcase_add_test(tcase, another_time_of_day_is_a_hint);

@@ -252,6 +252,30 @@ START_TEST(transfer_resumes_at_a_lost_chunk) {
 }
 END_TEST
 
+static bool is_reported_as_stalled(const struct link *link) {
+    struct node_status status;
+    const struct raft_peer_status *peer = installing_peer(link->now, &status);
+    return status.snapshot_stalled[peer - status.raft.peers];
+}
+
+START_TEST(transfer_is_stalled_once_no_chunk_has_arrived_in_its_time) {
+    struct link link;
+    set_up(&link, 100);
+    struct member *sleeper = &link.now.cluster->members[link.now.sleeper];
+    cluster_start(link.now.cluster, link.now.sleeper);
+    cluster_run(link.now.cluster, 2 * (uint64_t)SNAPSHOT_SENDS_CALL_MS);
+    sleeper->hold_jobs = true;
+    cluster_run(link.now.cluster, SNAPSHOT_SENDS_CALL_MS - ELECTION_MS);
+    ck_assert(!is_reported_as_stalled(&link));
+    cluster_run(link.now.cluster, 2 * ELECTION_MS);
+    ck_assert(is_reported_as_stalled(&link));
+    sleeper->hold_jobs = false;
+    cluster_run(link.now.cluster, ELECTION_MS);
+    ck_assert(!is_reported_as_stalled(&link));
+    finish(&link);
+}
+END_TEST
+
 START_TEST(transfer_resumes_after_the_follower_restarts_with_chunks_in_flight) {
     struct link link;
     set_up(&link, 1);
@@ -278,6 +302,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, report_of_more_bytes_than_the_file_has_is_not_believed);
     tcase_add_loop_test(tcase, late_or_repeated_chunks_are_not_sent_again, 0, 4);
     tcase_add_test(tcase, transfer_resumes_at_a_lost_chunk);
+    tcase_add_test(tcase, transfer_is_stalled_once_no_chunk_has_arrived_in_its_time);
     tcase_add_test(tcase, transfer_resumes_after_the_follower_restarts_with_chunks_in_flight);
 }
 
