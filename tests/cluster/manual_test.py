@@ -24,9 +24,10 @@ class ManualTest(unittest.TestCase):
         shown = re.findall(rf"^\| [^|]+ \| ({ratio}) \|$", manual.page("README.md", "Figures"), re.MULTILINE)
         measured = dict(re.findall(rf"^\| ([^|]+) \|.*\| ({ratio}) \|$", page, re.MULTILINE))
         large = sorted(" to ".join(value for row, value in measured.items() if "64 KB" in row).split(" to "), key=float)
+        event = re.search(rf"^\| an event at a follower \|[^|]+\|[^|]+\| ({ratio}) \|", page, re.MULTILINE)[1]
         self.assertEqual(shown, [measured["`Put` a second, 64 connections"],
                                  measured["`Range` of one key a second, 64 connections"], f"{large[0]} to {large[-1]}",
-                                 measured["ConfigMaps created a second through kube-apiserver 1.34"]])
+                                 measured["ConfigMaps created a second through kube-apiserver 1.34"], event])
 
     def test_the_sum_of_the_memory_table_is_right(self):
         parts = manual.memory_mib()
