@@ -43,7 +43,8 @@ struct contact {
     char told[MEMBERS_URL_SIZE]; /* The URL that it has announced; empty: none. */
     char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* The incarnation that has announced it. */
     uint64_t announced_ms;                          /* The time at which contacts_note_url recorded that URL, or 0. */
-    raft_term plain_term; /* The term in which the other URL may be http although the listed one is https; otherwise 0. */
+    raft_term plain_term;   /* The term in which the other URL may be http although the listed one is https; otherwise 0. */
+    bool snapshot_given_up; /* A transfer of a snapshot was given up, and the member has stored no new chunk since. */
     struct contact_link link;
 };
 

@@ -432,6 +432,9 @@ static void stored_so_far(struct node *node, struct snapshot_send *send, uint64_
         send->progress_ms = node->now_ms;
         send->complained = false;
         raft_snapshot_progress(node->core, send->to);
+        if (send->state == SNAPSHOT_SEND_STREAMING) {
+            contacts_find(node->contacts, send->to)->snapshot_given_up = false;
+        }
     }
     if (stored < length) {
         go_on(node, send);
@@ -545,6 +548,10 @@ static void drop_those_over(struct node *node) {
     for (size_t i = sends->count; i > 0; i--) {
         struct snapshot_send *send = &sends->list[i - 1];
         if (send->term != status.hard_state.term || status.role != RAFT_LEADER || is_over(node, send, &status)) {
+            /* The next transfer counts the response to its first probe as progress, which must not hide a stall. */
+            if (send->state == SNAPSHOT_SEND_IDLE && send->progress_ms != 0) {
+                contacts_find(node->contacts, send->to)->snapshot_given_up = true;
+            }
             let_go(node, send);
             *send = sends->list[--sends->count];
         }
@@ -590,7 +597,12 @@ int snapshot_sends_percent(const struct node *node, raft_node_id to) {
 
 bool snapshot_sends_is_stalled(const struct node *node, raft_node_id to) {
     const struct snapshot_send *send = find(node, to);
-    return send != NULL && node->now_ms >= last_progress_ms(send) + SNAPSHOT_SENDS_CALL_MS;
+    if (send == NULL) {
+        return false;
+    }
+    const struct contact *contact = contacts_find(node->contacts, to);
+    return (contact != NULL && contact->snapshot_given_up) ||
+           node->now_ms >= last_progress_ms(send) + SNAPSHOT_SENDS_CALL_MS;
 }
 
 /* -- Invariants -- */

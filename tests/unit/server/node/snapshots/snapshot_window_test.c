@@ -67,6 +67,7 @@ struct link {
     uint64_t requests; /* Chunks and probes so far. */
     /* Every seventh of these meets this fault. */
     struct cluster_fate fault;
+    bool loses_chunks; /* As with a wrong MTU: only probes and heartbeats arrive. */
 };
 
 static struct cluster_fate on_message(void *context, size_t from, size_t to, enum message_kind kind, bool is_answer) {
@@ -85,6 +86,7 @@ static struct cluster_fate on_message(void *context, size_t from, size_t to, enu
             fate = link->fault;
             fate.delay_ms += link->one_way_ms;
         }
+        fate.lost |= link->loses_chunks && leader->snapshot_sends->list[0].state == SNAPSHOT_SEND_STREAMING;
     } else {
         link->heartbeat_wait_ms = MAX(link->heartbeat_wait_ms, link->busy_until_ms - now_ms);
     }
@@ -276,6 +278,24 @@ START_TEST(transfer_is_stalled_once_no_chunk_has_arrived_in_its_time) {
 }
 END_TEST
 
+START_TEST(transfer_stays_stalled_when_the_leader_gives_up_and_begins_again) {
+    struct link link;
+    set_up(&link, 100);
+    cluster_start(link.now.cluster, link.now.sleeper);
+    installing_until_stored(link.now, 10 * CHUNK_BYTES);
+    link.loses_chunks = true;
+    cluster_run(link.now.cluster, SNAPSHOT_SENDS_CALL_MS);
+    for (int second = 0; second < 90; second++) {
+        cluster_run(link.now.cluster, 1000);
+        ck_assert_msg(is_reported_as_stalled(&link), "not stalled after %d s", second);
+    }
+    link.loses_chunks = false;
+    cluster_run(link.now.cluster, SNAPSHOT_SENDS_CALL_MS + ELECTION_MS);
+    ck_assert(!is_reported_as_stalled(&link));
+    finish(&link);
+}
+END_TEST
+
 START_TEST(transfer_resumes_after_the_follower_restarts_with_chunks_in_flight) {
     struct link link;
     set_up(&link, 1);
@@ -303,6 +323,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, late_or_repeated_chunks_are_not_sent_again, 0, 4);
     tcase_add_test(tcase, transfer_resumes_at_a_lost_chunk);
     tcase_add_test(tcase, transfer_is_stalled_once_no_chunk_has_arrived_in_its_time);
+    tcase_add_test(tcase, transfer_stays_stalled_when_the_leader_gives_up_and_begins_again);
     tcase_add_test(tcase, transfer_resumes_after_the_follower_restarts_with_chunks_in_flight);
 }
 
