@@ -37,6 +37,9 @@ struct asked {
     enum message_kind kind;
     raft_node_id from;
     bool pre_vote;
+    raft_term term;    /* Only for AppendEntries. */
+    raft_index last;   /* The index of its last entry. */
+    bool is_withdrawn; /* Its own leader has truncated that entry again. */
     unsigned answers;
 };
 
@@ -219,7 +222,7 @@ static void check_promise(const struct asked *asked, const struct message_answer
                           world.stored_term > answer->term,
                       "a vote is granted that is not on disk");
     }
-    if (asked->kind == MESSAGE_APPEND_ENTRIES && answer->raft.append_answer.success) {
+    if (asked->kind == MESSAGE_APPEND_ENTRIES && answer->raft.append_answer.success && !asked->is_withdrawn) {
         raft_index match = answer->raft.append_answer.match_index;
         /* With a later term on disk the answer is as good as one that left before what a later leader had cut off, in the
          * very write that was waited for: whoever leads that term was elected without this node's entries being committed.
@@ -261,6 +264,9 @@ static uint64_t note_asked(const struct message_request *request) {
     *asked = (struct asked){.kind = request->kind, .from = request->address.from};
     if (request->kind == MESSAGE_REQUEST_VOTE) {
         asked->pre_vote = request->raft.request_vote.pre_vote;
+    } else if (request->kind == MESSAGE_APPEND_ENTRIES) {
+        asked->term = request->raft.term;
+        asked->last = request->raft.append_entries.prev.index + request->raft.append_entries.entry_count;
     }
     return world.asked_count;
 }
@@ -353,6 +359,15 @@ static void receive_vote(void) {
     deliver(&request);
 }
 
+/* Marks the requests of this term whose entries the log has just lost. They may never reach the disk, though their response
+ * already waits. A real leader never contradicts its own entries (Figure 3.2, Leader Append-Only). */
+static void mark_withdrawn(raft_index previous_last) {
+    for (size_t i = 0; i < world.asked_count; i++) {
+        struct asked *asked = &world.asked[i];
+        asked->is_withdrawn |= asked->term == own_term() && asked->last > last_index() && asked->last <= previous_last;
+    }
+}
+
 enum { ENTRIES_MAX = 7 };
 
 static void receive_append(void) {
@@ -413,7 +428,9 @@ static void receive_append(void) {
     uint8_t bits = next();
     request.state = (enum state_votes_verdict)(bits % 3);
     request.diverged_since = request.state == STATE_VOTES_DIFFERS ? 1 + (bits >> 4) : 0;
+    const raft_index previous_last = last_index();
     deliver(&request);
+    mark_withdrawn(previous_last);
     for (size_t i = 0; i < ENTRIES_MAX; i++) {
         free(texts[i]);
     }
