@@ -503,6 +503,7 @@ static void receive_piece(void) {
     install->bytes = world.file_bytes + install->offset;
     install->size = (size_t)((bits & 3) == 0 ? half : world.file.length - install->offset);
     install->done = install->offset + install->size == world.file.length && (bits & 8) == 0;
+    install->ahead = (bits & 4) != 0;
     install->mend = (bits & 16) != 0;
     if ((bits & 32) != 0) {
         install->snapshot.id.index += next();
@@ -609,6 +610,7 @@ static void fill_answer(const struct sent *sent, uint8_t bits, struct message_an
     case MESSAGE_INSTALL_SNAPSHOT:
         answer->install.stored = yes ? sent->until : next();
         answer->install.installed = (bits & 2) != 0;
+        answer->install.window = bits >> 2;
         break;
     case MESSAGE_PROPOSE:
     case MESSAGE_KIND_COUNT:
