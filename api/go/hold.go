@@ -2,6 +2,7 @@ package raftd
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 )
@@ -20,6 +21,10 @@ type hold struct {
 	renewing     context.Context
 	stopRenewing context.CancelFunc
 	background   sync.WaitGroup
+
+	// The result of the renewal that has failed, valid once background is done.
+	renewalErr *Error
+	keyGone    bool
 }
 
 // startHold keeps a lock that the given cluster has just granted.
@@ -91,21 +96,53 @@ func (h *hold) keepRenewing() {
 	l := h.lease
 	untilDue := func() time.Duration { return l.renewalInterval() - l.age() }
 	for pollUntil(h.renewing, untilDue) {
-		c := l.newCall(h.renewing, h.left())
+		c := l.newCall(renewalContext{h.renewing, h}, h.left())
 		c.cluster = h.cluster
-		if owned, _ := l.renew(c); !owned {
+		if owned, err := l.renew(c); !owned {
+			h.keyGone = err == nil
+			errors.As(err, &h.renewalErr)
 			return
 		}
 	}
 }
 
-// release deletes the key, and reports whether the lock was lost before.
-func (h *hold) release() (lost bool) {
-	lost = h.isLost()
+// A renewalContext reports the end of a hold's time as a deadline. The error of
+// the renewal then has the failure of the nodes, which a cancellation omits.
+type renewalContext struct {
+	context.Context
+	hold *hold
+}
+
+// Err returns context.DeadlineExceeded if the hold has run out of time.
+func (c renewalContext) Err() error {
+	err := c.Context.Err()
+	if err != nil && c.hold.left() <= 0 {
+		return context.DeadlineExceeded
+	}
+	return err
+}
+
+// release deletes the key. If the lock was lost before, it returns the reason,
+// and otherwise "".
+func (h *hold) release() (reason string) {
+	lost := h.isLost()
 	h.end()
 	h.background.Wait()
 	owned, err := h.lease.delete()
 	// If the key cannot have expired yet, another client has changed it.
 	takenAway := err == nil && !owned && h.lease.age() < h.lease.ttl
-	return lost || takenAway || h.clusterReplaced()
+	switch e := h.renewalErr; {
+	case h.clusterReplaced():
+		return "another cluster has replaced the one that granted it"
+	case takenAway || (lost && h.keyGone):
+		return "its key has expired, or another client has changed it"
+	case !lost:
+		return ""
+	case e == nil || e.Code == "timeout" || e.Code == "canceled":
+		return "it was not renewed in time"
+	case errors.Is(e, ErrUnavailable):
+		return "it was not renewed in time: " + e.Code + ": " + e.Detail
+	default:
+		return "its renewal has failed: " + e.Code + ": " + e.Detail
+	}
 }

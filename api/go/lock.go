@@ -21,9 +21,9 @@ var errChanged = errors.New("the key has changed")
 // held ends at once, but a context that is derived from it a moment later.
 //
 // Lock returns the error of work. If the lock was lost, it returns
-// [ErrLockLost] instead. If it fails to acquire the lock, its error is an
-// [ErrRejected], and work is not called. If an outage prevents the deletion of
-// the key, that remains until it expires.
+// [ErrLockLost] instead, with the reason in its text. If it fails to acquire
+// the lock, its error is an [ErrRejected], and work is not called. If an outage
+// prevents the deletion of the key, that remains until it expires.
 //
 // It takes the options [WithTTL], by default 10 s, and [WithWait]. By default
 // it waits for other holders forever, and the client's timeout limits only each
@@ -53,8 +53,8 @@ func (c *Client) Lock(ctx context.Context, name string, work func(held context.C
 	}
 	h := startHold(ctx, l, a.cluster)
 	defer func() {
-		if lost := h.release(); lost {
-			err = lockLost(name, err)
+		if reason := h.release(); reason != "" {
+			err = lockLost(name, reason, err)
 		}
 	}()
 	if h.isLost() {
@@ -69,10 +69,10 @@ func newHolder() any {
 	return map[string]any{"host": host, "pid": os.Getpid(), "id": randomID()}
 }
 
-// lockLost does not wrap the error of the work. That is often context.Canceled,
-// which callers ignore.
-func lockLost(name string, workErr error) error {
-	err := newError(ErrLockLost, "lock_lost", "the lock %q was lost before its release", name)
+// lockLost wraps no other error. That of the work is often context.Canceled,
+// which callers ignore, and that of a renewal would also match ErrRejected.
+func lockLost(name, reason string, workErr error) error {
+	err := newError(ErrLockLost, "lock_lost", "the lock %q was lost before its release: %s", name, reason)
 	if workErr != nil && !errors.Is(workErr, context.Canceled) {
 		err.Detail += "; its work has failed: " + workErr.Error()
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -45,6 +46,14 @@ func holdLock(t *testing.T, ctx context.Context, c *Client, name string, opts ..
 	check(t, receive(t, acquired))
 	t.Cleanup(func() { h.release() })
 	return h
+}
+
+// wantLoss checks that err matches only ErrLockLost, and gives the reason.
+func wantLoss(t *testing.T, err error, reason string) {
+	t.Helper()
+	if e := wantError(t, err, "lock_lost", ErrLockLost); !strings.Contains(e.Detail, reason) {
+		t.Fatalf("got the error %q, want the reason %q", err, reason)
+	}
 }
 
 func mustNotRun(context.Context, uint64) error {
@@ -193,7 +202,7 @@ func TestLossIsSignaledBeforeTheNextHolderStarts(t *testing.T) {
 	r.fault(matching("touch"), holdRequest, always)
 	second := holdLock(t, ctx, direct, "l", WithTTL(longTTL))
 	equal(t, "the loss is signaled", isClosed(done), true)
-	wantError(t, first.release(), "lock_lost", ErrLockLost)
+	wantLoss(t, first.release(), "not renewed in time")
 	check(t, second.release())
 }
 
@@ -215,7 +224,7 @@ func TestSuspensionLosesTheLockAtFourFifths(t *testing.T) {
 		equal(t, "lost at 75 %", isLost(h.held), false)
 		suspend(longTTL * 5 / 100)
 		equal(t, "lost at 80 %", isLost(h.held), true)
-		wantError(t, h.release(), "lock_lost", ErrLockLost)
+		wantLoss(t, h.release(), "not renewed in time")
 	}
 }
 
@@ -229,9 +238,49 @@ func TestRejectedRenewalLosesTheLock(t *testing.T) {
 		receive(t, derived.Done())
 		return errCaller
 	}, WithTTL(longTTL))
-	e := wantError(t, err, "lock_lost", ErrLockLost)
-	equal(t, "the detail has the error of the work", strings.Contains(e.Detail, errCaller.Error()), true)
+	wantLoss(t, err, "another client has changed it; its work has failed: "+errCaller.Error())
 	equal(t, "value", get(t, db, "l"), `"other"`)
+}
+
+func TestLossNamesARevokedToken(t *testing.T) {
+	r := startRig(t, object{"count": 1, "tokens": tokens})
+	h := holdLock(t, ctx, connect(t, Config{URLs: r.Proxied, Token: appToken}), "app/l", WithTTL(longTTL))
+	r.call("set_tokens", object{"tokens": tokens[1:]}, nil)
+	await(t, "the revocation", func() bool {
+		return errorOf(connect(t, Config{URLs: r.URLs, Token: appToken}).List(ctx, "app/")) != nil
+	})
+	suspend(longTTL / 3)
+	receive(t, h.held.Done())
+	wantLoss(t, h.release(), "its renewal has failed: unauthorized: ")
+}
+
+func TestLossNamesABadCertificate(t *testing.T) {
+	r := startRig(t, object{"count": 1, "tls": true})
+	var expired atomic.Bool
+	config := r.trust()
+	config.Time = func() time.Time {
+		if expired.Load() {
+			return time.Now().AddDate(100, 0, 0)
+		}
+		return time.Now()
+	}
+	h := holdLock(t, ctx, connect(t, Config{URLs: r.URLs, TLS: config}), "l", WithTTL(longTTL))
+	expired.Store(true)
+	r.doAt("kill", 0) // Only a new connection checks the certificate.
+	r.do("heal")
+	suspend(longTTL / 3)
+	receive(t, h.held.Done())
+	wantLoss(t, h.release(), "its renewal has failed: bad_certificate: ")
+}
+
+func TestLossInAnOutageNamesTheErrorOfTheNodes(t *testing.T) {
+	r, db, _ := startNode(t)
+	h := holdLock(t, ctx, db, "l", WithTTL(longTTL))
+	r.fault(matching("touch"), reject(503, "no_leader"), always)
+	suspend(longTTL / 3)
+	r.awaitRequests("touch", 3)
+	suspend(longTTL / 2)
+	wantLoss(t, h.release(), "not renewed in time: no_leader: injected")
 }
 
 func TestReleaseDetectsALossButItsOwnRetryIsNone(t *testing.T) {
@@ -239,7 +288,7 @@ func TestReleaseDetectsALossButItsOwnRetryIsNone(t *testing.T) {
 	r, db, direct := startNode(t)
 	h := holdLock(t, ctx, db, "l", WithTTL(longTTL))
 	check(t, errorOf(direct.Delete(ctx, "l")))
-	wantError(t, h.release(), "lock_lost", ErrLockLost)
+	wantLoss(t, h.release(), "another client has changed it")
 	r.fault(matching("delete"), loseResponse)
 	check(t, db.Lock(ctx, "l", doNothing, WithTTL(longTTL)))
 }
@@ -250,9 +299,9 @@ func TestAnotherClusterLosesTheLocks(t *testing.T) {
 	first, second := holdLock(t, ctx, db, "a", WithTTL(longTTL)), holdLock(t, ctx, db, "b", WithTTL(longTTL))
 	done := second.held.Done()
 	r.do("replace_cluster")
-	wantError(t, first.release(), "lock_lost", ErrLockLost)
+	wantLoss(t, first.release(), "another cluster")
 	receive(t, done)
-	wantError(t, second.release(), "lock_lost", ErrLockLost)
+	wantLoss(t, second.release(), "another cluster")
 }
 
 func TestInterruptedAcquisitionIsReleased(t *testing.T) {
