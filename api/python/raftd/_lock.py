@@ -21,6 +21,7 @@ from ._types import Put, Synced
 
 LOST_AFTER = 4 / 5  # A fraction of the time to live.
 POLL_INTERVAL = 0.05  # Seconds. Timeouts stand still while the machine is suspended.
+KEY_IS_GONE = "its key has expired, or another client has changed it"
 
 
 class LockLease(Lease):
@@ -32,16 +33,24 @@ class LockLease(Lease):
         self._cluster = transport.cluster
         self._entered = threading.Lock()
         self._held_until_release = False
+        self._reason = "this process has given it up, or closed its client"  # Applies unless `_lose` ends the renewals.
 
     async def acquire(self, wait: float) -> None:
         await self._start(self._compete(time.monotonic() + wait))
 
     def is_lost(self) -> bool:
         """Reads the clock, so it is right even if the renewals are stuck, or the process was frozen."""
-        if self._transport.inherited or self.renewals.cancelled:
+        if self._transport.inherited:
+            self._reason = "it belongs to the parent process"
             return True
-        if self._measure_age() >= LOST_AFTER or self._transport.cluster is not self._cluster or self._transport.scope.cancelled:
+        if self.renewals.cancelled:
+            return True
+        if self._transport.cluster is not self._cluster:
+            self._lose("another cluster has replaced the one that granted it")
+        elif self._transport.scope.cancelled:
             self.renewals.cancel()
+        elif self._measure_age() >= LOST_AFTER:
+            self._lose("it was not renewed in time")
         return self.renewals.cancelled
 
     async def wait_lost(self, timeout: float) -> bool:
@@ -55,14 +64,20 @@ class LockLease(Lease):
             raise RuntimeError("a Lock serves one block; call the client's lock() for each")
         if self.is_lost():
             await self.close()
-            raise LockLost(f"the lock {self.key!r} is no longer held")
+            raise LockLost(f"the lock {self.key!r} is no longer held: {self._reason}")
 
     async def release(self, *, report_loss: bool = True) -> None:
         if not self.is_lost():
             self._held_until_release = True
         await self.close()
         if report_loss and (self._taken_away or not self._held_until_release):
-            raise LockLost(f"the lock {self.key!r} was lost before its release")
+            raise LockLost(f"the lock {self.key!r} was lost before its release: {KEY_IS_GONE if self._taken_away else self._reason}")
+
+    def _lose(self, reason: str) -> None:
+        """Ends the renewals. Only the first reason counts."""
+        if not self.renewals.cancelled:
+            self._reason = reason
+            self.renewals.cancel()
 
     async def _compete(self, deadline: float) -> None:
         """Acquires the lock. Only the first of a client's waiters watches the key, so that a release does not wake them all."""
@@ -102,12 +117,13 @@ class LockLease(Lease):
                     return
 
     async def _keep_renewing(self) -> None:
-        with suppress(RaftdError):
+        try:
             while not await self.wait_lost(POLL_INTERVAL):
                 age = self._measure_age()
                 if age >= RENEW_AFTER and not await self._renew((LOST_AFTER - age) * self._ttl, self.renewals):
-                    break
-        self.renewals.cancel()
+                    self._lose(KEY_IS_GONE)
+        except RaftdError as error:
+            self._lose(f"its renewal has failed: {error}")
 
 
 class _Loss(threading.Event):

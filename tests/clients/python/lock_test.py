@@ -84,6 +84,16 @@ class LockTest(ClientTest):
             self.assertFalse(lock.lost.is_set())
             clock.return_value = 120
             self.assertTrue(lock.lost.is_set())
+            self.assertRaisesRegex(raftd.LockLost, "not renewed in time", lock.release)
+
+    def test_loss_names_the_error_of_the_renewal(self):
+        with mock.patch("raftd._lease.read_clock", return_value=0) as clock:
+            lock = self.db.lock("l", ttl=100)
+            self.rig.fault(**problem(401, "unauthorized", match="touch"))
+            clock.return_value = 34
+            self.assertTrue(lock.lost.wait(DEADLINE))
+            clock.return_value = 90  # The first reason stays.
+            self.assertRaisesRegex(raftd.LockLost, "its renewal has failed: unauthorized", lock.release)
 
     def test_rejected_renewal_signals_the_loss_and_the_error_of_the_block_wins(self):
         with mock.patch("raftd._lease.read_clock", return_value=0) as clock, self.assertRaises(KeyError), self.db.lock("l", ttl=100) as lock:
@@ -94,7 +104,7 @@ class LockTest(ClientTest):
         self.assertEqual(self.db.get("l"), "other")
 
     def test_release_detects_a_loss_but_its_own_retry_is_none(self):
-        with self.assertRaises(raftd.LockLost), self.db.lock("l", ttl=600):
+        with self.assertRaisesRegex(raftd.LockLost, "another client has changed it"), self.db.lock("l", ttl=600):
             self.direct.delete("l")
         with self.db.lock("l", ttl=600):
             self.rig.fault(match="delete", cut_after=0)
