@@ -1,5 +1,6 @@
 #include "server/access/tokens.h"
 
+#include "server/access/token_digest.h"
 #include "server/access/token_lines.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
@@ -13,6 +14,7 @@ struct tokens {
     char *path;               /* Owned. */
     struct file_watch *watch; /* Owned. */
     struct token_lines lines; /* Owned. */
+    struct tokens_digest digest;
     struct token_warning warnings[TOKEN_WARNING_KINDS];
     /* Owned; each list of prefixes that the file ever had, so that open requests need not count references. */
     struct prefixes **lists;
@@ -64,6 +66,7 @@ static void install_lines(struct tokens *tokens, struct token_lines *lines) {
     intern_list(tokens, &lines->certificates);
     token_lines_clear(&tokens->lines);
     tokens->lines = *lines;
+    tokens->digest = token_digest_compute(lines);
     for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
         tokens->warnings[kind] = token_warning_find(lines, kind);
     }
@@ -129,6 +132,10 @@ enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *d
 
 uint64_t tokens_generation(const struct tokens *tokens) {
     return tokens->generation;
+}
+
+const struct tokens_digest *tokens_get_digest(const struct tokens *tokens) {
+    return &tokens->digest;
 }
 
 /* -- Warnings -- */

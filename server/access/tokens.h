@@ -53,6 +53,12 @@ struct tokens_message {
     char text[TOKENS_MESSAGE_SIZE];
 };
 
+/* A summary of what a token file permits. It is a secret (token_digest.h). */
+struct tokens_digest {
+    size_t count;     /* The number of tokens and certificate names. */
+    char hex[64 + 1]; /* SHA-256. */
+};
+
 /* Loads a token file. Returns NULL with a message that names the file and the line. */
 struct tokens *tokens_open(const char *path, struct tokens_message *out_message);
 /* NULL is a no-op. */
@@ -67,6 +73,9 @@ enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *d
 
 /* Returns how often the file was reloaded. */
 uint64_t tokens_generation(const struct tokens *tokens);
+
+/* Returns the digest of the tokens in effect. Borrowed until the next refresh. */
+const struct tokens_digest *tokens_get_digest(const struct tokens *tokens);
 
 /* Returns the lines that have this kind of warning. Borrowed until the next refresh. */
 const struct token_warning *tokens_warning(const struct tokens *tokens, enum token_warning_kind kind);

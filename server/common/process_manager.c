@@ -1,6 +1,7 @@
 #include "server/common/process_manager.h"
 
 #include "server/base/text.h"
+#include "server/common/bundle_record.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,8 +15,7 @@
 #define DATA_DIR  "/var/lib/raftd"
 #define BACK_UP   "raftctl snapshot save - >raftd-$(date +%s).snapshot"
 
-#define OWN_CGROUP    "/proc/self/cgroup"
-#define BUNDLE_MARKER "/etc/raftd/bundle/id"
+#define OWN_CGROUP "/proc/self/cgroup"
 
 /* -- Detection -- */
 
@@ -112,7 +112,7 @@ bool service_detect_bundle_at(const char *cgroup_path, const char *marker_path, 
 }
 
 bool service_detect_bundle(struct service *out_service) {
-    return service_detect_bundle_at(OWN_CGROUP, BUNDLE_MARKER, out_service);
+    return service_detect_bundle_at(OWN_CGROUP, BUNDLE_RECORD_MARKER, out_service);
 }
 
 /* A process that a shell has started inherits the shell's unit or container, but is not what its manager restarts. */
