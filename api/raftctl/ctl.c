@@ -3,6 +3,7 @@
 #include "api/client/client.h"
 #include "server/access/token_file.h"
 #include "server/base/text.h"
+#include "server/common/bundle_record.h"
 #include "server/json/json.h"
 
 #include <stdarg.h>
@@ -138,7 +139,13 @@ static const char *cure(const struct raftclient_answer *answer) {
         return "; set one that the nodes know with RAFTCTL_TOKEN or --token-file, a file that holds "
                "only the token";
     }
-    return strcmp(answer->code, "unreachable") == 0 ? cures_of_unreachable[client_problem_of(answer)->distrust] : "";
+    if (strcmp(answer->code, "unreachable") != 0) {
+        return "";
+    }
+    if (client_problem_of(answer)->distrust == EXCHANGE_EXPIRED && bundle_record_exists()) {
+        return "; " BUNDLE_RENEWAL_ADVICE;
+    }
+    return cures_of_unreachable[client_problem_of(answer)->distrust];
 }
 
 /* Returns the error in terms of the command line, whose user does not deal with clients and headers. Returns NULL if the

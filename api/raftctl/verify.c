@@ -3,6 +3,7 @@
 
 #include "api/raftctl/backup_file.h"
 #include "server/base/shell_word.h"
+#include "server/common/bundle_record.h"
 #include "server/machine/registry.h"
 
 #include <errno.h>
@@ -107,6 +108,14 @@ static void print_report(const struct ctl *ctl, const struct backup *backup, con
     print_contents(backup, path);
     if (has_auth(backup)) {
         print_restore_with_users(backup->import, file);
+        return;
+    }
+    if (bundle_record_exists()) {
+        printf(
+            "It creates a new cluster with a new id. Run `raftd-node reset` on each machine that has data, and then on one:\n"
+            "\n"
+            "  raftd-node restore %s\n",
+            file);
         return;
     }
     printf("It creates a new cluster with a new id; the old one, if it still runs, is not affected. "

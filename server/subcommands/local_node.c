@@ -5,6 +5,7 @@
 #include "server/base/expired.h"
 #include "server/base/fail.h"
 #include "server/base/min_max.h"
+#include "server/common/bundle_record.h"
 #include "server/options/option_value.h"
 #include "storage/directory.h"
 #include "storage/file.h"
@@ -207,8 +208,9 @@ static void format_failure(const struct local_node *local, CURLcode code, long v
     const char *why = error[0] != '\0' ? error : curl_easy_strerror(code);
     const char *remedy = "";
     if (expired_is_why(verified)) {
-        why =
-            "its certificate, or its authority's, has expired: replace the files of --tls-cert and --tls-key, or of --tls-ca";
+        why = "its certificate, or its authority's, has expired";
+        remedy = bundle_record_exists() ? ": " BUNDLE_RENEWAL_ADVICE
+                                        : ": replace the files of --tls-cert and --tls-key, or of --tls-ca";
     } else if (code == CURLE_PEER_FAILED_VERIFICATION && local->tls_ca == NULL && strstr(why, "does not match") == NULL) {
         remedy = "; name its certificate authority with RAFTD_TLS_CA";
     } else if (code == CURLE_RECV_ERROR && local->credentials.cert == NULL && strstr(why, "alert") != NULL) {

@@ -2,12 +2,15 @@
 
 import pathlib
 import shutil
+import subprocess
 import unittest
 
 from bundle_machine import BundleMachine
-from harness import ClusterTest, wait_for
+from certificate_kinds import PAST, Maker
+from harness import RAFTD, ClusterTest, wait_for
 from small_disks import can_mount
 
+RAFTCTL = str(pathlib.Path(RAFTD).with_name("raftctl"))
 MANUAL = r"--replace|RAFTD_REPLACE|--join|--cluster|--restore|raftd recover|mv DIR|directory away"
 
 
@@ -66,6 +69,38 @@ class DoctorWithBundle(ClusterTest):
         self.machine.install_bundle()
         self.restart_empty(node, node, host="localhost")
         self.expect(node, "waiting", "raftd-node create")
+
+    def run_on_machine(self, *command):
+        done = subprocess.run([*self.machine.within, *command], capture_output=True, text=True, timeout=60)
+        return done.stdout + done.stderr
+
+    def test_a_verified_backup_is_restored_with_raftd_node(self):
+        node, = self.start_machines(1)
+        backup = self.machine.folder / "backup"
+        backup.write_bytes(node.ask("GET", "/v1/snapshot").body)
+        self.assertIn("--restore", self.run_on_machine(RAFTCTL, "snapshot", "verify", backup))
+        self.machine.install_bundle()
+        output = self.run_on_machine(RAFTCTL, "snapshot", "verify", backup)
+        self.assertIn(f"raftd-node restore {backup}", output)
+        self.assertNotRegex(output, MANUAL)
+
+    def test_an_expired_certificate_is_renewed_with_raftd_bundle(self):
+        cluster = self.cluster(0)
+        self.machine = BundleMachine(cluster.directory)
+        maker = Maker(cluster.directory)
+        leaf = maker.leaf(dates=PAST, subjectAltName="IP:127.0.0.1,URI:raftd://node/1")
+        authority = str(maker.write(maker.root.text))
+        node = cluster.add_node(1)
+        node.use_tls(str(maker.write(leaf.text)), str(maker.write(leaf.key)), authority)
+        node.start()
+        url = f"https://127.0.0.1:{node.port}"
+        for command in ((RAFTD, "doctor", "--tls-ca", authority, url),
+                        (RAFTCTL, "--endpoints", url, "--tls-ca", authority, "--timeout", "1s", "doctor")):
+            shutil.rmtree(self.machine.record)
+            self.machine.record.mkdir()
+            wait_for(lambda: "replace the files" in self.run_on_machine(*command), "the advice without a bundle")
+            self.machine.install_bundle()
+            self.assertRegex(self.run_on_machine(*command), "has expired.*run raftd-bundle in the folder of secrets")
 
     def test_a_damaged_node_logs_the_commands(self):
         node, = self.start_machines(1)
