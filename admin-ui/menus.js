@@ -187,7 +187,8 @@ function makeBundleSteps(id) {
         makeCommand(joinCommand, "The command that replaces the node"),
         make("p", {}, `For a new machine, run this ${inSecretsFolder}, with its name in the place of HOST.`),
         makeCommand(bundleCommand(id), "The command that makes the bundle"),
-        make("p", {}, "Then stop the old node, copy the bundle to the new machine, and run this there as root."),
+        make("p", {}, "Install the new bundles on the other machines. Then stop the old node, copy the bundle to the new " +
+            "machine, and run this there as root."),
         makeCommand(`${installCommand} && ${joinCommand}`, "The command for the new machine"));
 }
 

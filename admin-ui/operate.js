@@ -33,7 +33,7 @@ export class OperateBox {
         });
         document.addEventListener("principal", () => this.update());
         element("join-risk").before(makeCommand("", "The command that starts the new node", { id: "join-line" }));
-        element("join-install").append(makeCommand(installCommand, "The command for the new machine"));
+        element("join-install").append(makeCommand(installCommand, "The command for each machine"));
         this.update();
     }
 

@@ -9,6 +9,7 @@
 #include "api/http/internal.h"
 #include "api/http/listen.h"
 #include "api/http/extension_api.h"
+#include "api/routes/drift_metrics.h"
 #include "api/routes/peer.h"
 #include "api/routes/cluster/members_status.h"
 
@@ -192,6 +193,9 @@ static void recheck_access(struct api *api) {
     const uint64_t generation = tokens != NULL ? tokens_generation(tokens) : 0;
     const bool has_certificates =
         tokens != NULL ? tokens_has_certificates(tokens) : api->users_version != 0 && api->options.certificates_name_users;
+    if (generation != api->tokens_generation) {
+        api->tokens_reloaded_ms = api->now_ms;
+    }
     if (generation != api->tokens_generation || (has_certificates && api->now_ms >= api->next_recheck_ms)) {
         api->tokens_generation = generation;
         recheck_requests(api);
@@ -268,6 +272,7 @@ void api_destroy(struct api *api) {
         grpc_destroy(api->grpc);
         http_destroy(api->http);
         members_status_end_all(api);
+        drift_metrics_destroy(api->drift_metrics);
         peer_hosts_destroy(api->peer_hosts);
         if (api->extension_state != NULL) {
             api->options.extension_api->destroy(api->extension_state);

@@ -12,6 +12,7 @@
 #include "api/routes/propose.h"
 #include "api/routes/query.h"
 #include "api/routes/query_watch.h"
+#include "api/routes/settings.h"
 #include "api/routes/snapshot.h"
 #include "api/routes/status.h"
 
@@ -67,6 +68,7 @@ const struct route route_table[] = {
     GET("/raft/v1/status", status_handle, PEER, PEER, 0),
     GET("/raft/v1/events", events_handle, PEER, PEER, 0),
     GET("/raft/v1/reach", peers_reached_handle, PEER, PEER, 0),
+    GET("/raft/v1/settings", settings_handle, PEER, PEER, 0),
     GET("/raft/v1/trace/{id}", trace_handle_own, PEER, PEER, 0),
     GET("/raft/v1/failover", failover_handle_own, PEER, PEER, 0),
     GET("/raft/v1/tracebacks", tracebacks_handle_own, PEER, PEER, 0),

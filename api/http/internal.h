@@ -20,6 +20,7 @@
 #include "server/peers/peer_hosts.h"
 
 struct acceptor;
+struct drift_metrics;
 struct grpc;
 struct http;
 
@@ -62,6 +63,7 @@ struct api {
     struct samples samples;
     struct troubles troubles;
     raft_index sampled_commit_index;                        /* The cluster's commit index at the last sample; 0: unknown. */
+    struct drift_metrics *drift_metrics;                    /* Owned; NULL until the node is scraped as the leader. */
     struct members_live *members_live;                      /* Owned; NULL while no client watches the cluster. */
     struct members_status *statuses[API_STATUS_ROUNDS_MAX]; /* Owned; the rounds in progress; NULL: free. */
     struct members_status *next_status;                     /* Owned; waits for a free slot in `statuses`; NULL: none. */
@@ -89,6 +91,7 @@ struct api {
     size_t http_streams; /* Responses by HTTP that have no end, such as watches. */
 
     uint64_t tokens_generation;          /* Version of the token file against which open requests were last checked. */
+    uint64_t tokens_reloaded_ms;         /* When `tokens_generation` last changed. */
     uint64_t users_version;              /* The same for etcd's users; 0: Auth is disabled. */
     bool has_local_key;                  /* `local_key` has been drawn. */
     char local_key[USER_TOKEN_KEY_SIZE]; /* Signs the tokens of users while the state can get no key. */

@@ -279,7 +279,39 @@ groups:
         annotations:
           findings: certificate_expires
           summary: "{{ $labels.instance }}: its certificate expires within {{ $value | humanizeDuration }}"
-          description: "Replace the file of --tls-cert; raftd reloads it automatically."
+          description: "With bundles, run raftd-bundle, and raftd-node install on each machine. Otherwise replace the file of --tls-cert; raftd reloads it automatically."
+
+      # Fires if a member has had other tokens than the rest for 10 minutes, and all had the same within the last 7 days. An older difference counts as intended.
+      - alert: RaftdTokensDiffer
+        expr: |
+          max by (job, member) (raftd_member_tokens_differ{job="raftd"}) == 1
+            and on (job) max by (job) (max_over_time(raftd_tokens_agree{job="raftd"}[7d])) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          findings: tokens_differ
+          summary: "Node {{ $labels.member }} has other tokens than the rest, so a revoked one may still work"
+          description: "Give all nodes the same token file. With bundles, run raftd-bundle, and raftd-node install on each machine. A node logs why it cannot load its file."
+
+      # Fires if a member has had an older bundle than another for 10 minutes.
+      - alert: RaftdBundleOutdated
+        expr: max by (job, member, host) (raftd_member_bundle_outdated{job="raftd"}) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          findings: bundle_outdated
+          summary: "Node {{ $labels.member }} on {{ $labels.host }} has missed a bundle, so a revoked token may still work"
+          description: "In the folder of secrets, run: `ssh {{ $labels.host }} sudo raftd-node install - <{{ reReplaceAll \":\" \"-\" $labels.host }}.bundle`"
+
+      # Fires if the newest bundle has omitted the machine of a member for 10 minutes.
+      - alert: RaftdNotInBundle
+        expr: max by (job, member, host) (raftd_member_not_in_bundle{job="raftd"}) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          findings: not_in_bundle
+          summary: "Node {{ $labels.member }} is a member, but the newest bundle omits its machine"
+          description: "No change of the tokens reaches it. Finish its removal or its move, as `raftctl doctor` advises. To keep it, run `raftd-bundle {{ $labels.member }}={{ or $labels.host \"HOST\" }}` in the folder of secrets, and install all bundles."
 
       # Fires if lines of the audit log were lost.
       - alert: RaftdAuditFails

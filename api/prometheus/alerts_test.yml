@@ -320,6 +320,55 @@ tests:
         eval_time: 11m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdCertificateExpires", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]
 
+  - name: "RaftdTokensDiffer: a change misses node 2 after 5 minutes"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_tokens_agree{job="raftd", instance="a"}', values: '1x20 0x60'}
+      - {series: 'raftd_member_tokens_differ{job="raftd", instance="a", member="1"}', values: '0x80'}
+      - {series: 'raftd_member_tokens_differ{job="raftd", instance="a", member="2"}', values: '0x20 1x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdTokensDiffer", alertstate="firing"}', eval_time: 14m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdTokensDiffer", alertstate="firing"}'
+        eval_time: 17m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdTokensDiffer", alertstate="firing", job="raftd", member="2", severity="warning"}', value: 1}]
+
+  - name: "RaftdTokensDiffer: node 2 has always had its own tokens"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_tokens_agree{job="raftd", instance="a"}', values: '0x80'}
+      - {series: 'raftd_member_tokens_differ{job="raftd", instance="a", member="2"}', values: '1x80'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdTokensDiffer", alertstate="firing"}', eval_time: 17m, exp_samples: []}
+
+  - name: "RaftdBundleOutdated: a bundle misses node 2 after 5 minutes"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_member_bundle_outdated{job="raftd", instance="a", member="2", host="fd00::2"}', values: '0x20 1x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdBundleOutdated", alertstate="firing"}', eval_time: 14m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdBundleOutdated", alertstate="firing"}'
+        eval_time: 17m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdBundleOutdated", alertstate="firing", host="fd00::2", job="raftd", member="2", severity="warning"}', value: 1}]
+    alert_rule_test:
+      - alertname: RaftdBundleOutdated
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {host: "fd00::2", job: raftd, member: "2", severity: warning}
+            exp_annotations:
+              findings: bundle_outdated
+              summary: "Node 2 on fd00::2 has missed a bundle, so a revoked token may still work"
+              description: "In the folder of secrets, run: `ssh fd00::2 sudo raftd-node install - <fd00--2.bundle`"
+
+  - name: "RaftdNotInBundle: the bundles omit node 3 after 5 minutes"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_member_not_in_bundle{job="raftd", instance="a", member="3", host="node3"}', values: '0x20 1x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdNotInBundle", alertstate="firing"}', eval_time: 14m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdNotInBundle", alertstate="firing"}'
+        eval_time: 17m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdNotInBundle", alertstate="firing", host="node3", job="raftd", member="3", severity="warning"}', value: 1}]
+
   - name: "RaftdTimersLate: timers fall behind from 5 minutes on"
     interval: 15s
     input_series:

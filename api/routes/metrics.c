@@ -7,6 +7,7 @@
 #include "api/http/http.h"
 #include "api/metrics/exposition.h"
 #include "api/metrics/process.h"
+#include "api/routes/drift_metrics.h"
 #include "api/routes/operations.h"
 #include "api/routes/query.h"
 #include "api/routes/status.h"
@@ -463,6 +464,7 @@ void metrics_handle(struct request *request) {
     write_lag(&text, api, status);
     write_states(&text, status);
     write_round_trips(&text, node_measures(api->node), status);
+    drift_metrics_write(request->api, status, &text);
     write_options(&text, api);
     write_process(&text, api);
     if (api->options.extension_api != NULL && api->options.extension_api->write_metrics != NULL) {

@@ -15,7 +15,7 @@ FAMILY = rf'^ +(\w+)\(\s*text,\s+"((?:raftd|process|etcd|grpc)_\w+)",\s+(?:"(\w+
 GROUPS = {
     "etcd": r"etcd_|grpc_",
     "process": r"process_|raftd_(build|uptime|audit|tls)_",
-    "peers": r"raftd_peer_",
+    "peers": r"raftd_(peer|member|tokens)_",
     "storage": r"raftd_(disk|storage|snapshots?|backups?)_",
     "state": r"raftd_(state_|divergence_|apply_|work_|sessions|idempotency_)",
     "raft": r"raftd_(node_info|role|ready|term|leader|elections|level|members|voters|\w+_index)",

@@ -148,6 +148,12 @@ static const struct finding_kind finding_divergence_alarm = {"divergence_alarm",
 
 /* A certificate expires within 14 days. Within one day, it is a problem. */
 static const struct finding_kind finding_certificate_expires = {"certificate_expires", CHECKUP_WARNING};
+/* A member has other tokens than the rest. With bundles, a warning five minutes after the last change. */
+static const struct finding_kind finding_tokens_differ = {"tokens_differ", CHECKUP_HINT};
+/* A machine has missed a [bundle](running.md#install-the-bundles). A warning five minutes after the last change. */
+static const struct finding_kind finding_bundle_outdated = {"bundle_outdated", CHECKUP_HINT};
+/* The newest bundle omits the machine of a member. A warning five minutes after the last change. */
+static const struct finding_kind finding_not_in_bundle = {"not_in_bundle", CHECKUP_HINT};
 /* A [token](tokens.md) has fewer than 16 characters. */
 static const struct finding_kind finding_short_token = {"short_token", CHECKUP_WARNING};
 /* A token or its name, such as `query:a`, resembles a list of operations, but restricts nothing. */

@@ -15,6 +15,9 @@ FOLDER = os.path.join(ROOT, "api", "prometheus")
 ONLY_WITH_TLS = {"raftd_tls_certificate_expires_seconds"}  # tls_test looks for it.
 # operations_test looks for these.
 ONLY_WITH_SERVICE = {f"raftd_operation_{name}_total" for name in ("calls", "refusals", "errors", "seconds")} | {"raftd_timer_lateness_seconds"}
+# drift_test looks for these.
+ONLY_WITH_TOKENS = {"raftd_tokens_agree"} | {f"raftd_member_{name}" for name in ("tokens_differ", "bundle_outdated", "not_in_bundle")}
+CONDITIONAL = ONLY_WITH_TLS | ONLY_WITH_SERVICE | ONLY_WITH_TOKENS
 PROMTOOL = shutil.which(os.environ.get("PROMTOOL", "promtool"))
 
 
@@ -94,22 +97,22 @@ class Metrics(ClusterTest):
         with self.subTest("docs/metrics.md has every family, with its type and labels, and no other"):
             rows = families_in_manual()
             self.assertEqual(len(rows), len({row[0] for row in rows}), "a family twice")
-            documented = {family: (kind, labels) for family, kind, labels in rows if family not in ONLY_WITH_TLS | ONLY_WITH_SERVICE}
+            documented = {family: (kind, labels) for family, kind, labels in rows if family not in CONDITIONAL}
             self.assertEqual(set(documented), set(families))
             for family, (kind, labels) in documented.items():
                 self.assertEqual(kind, families[family][0], family)
                 if family != "raftd_peer_snapshot_ratio":  # While a snapshot is on its way only.
                     self.assertEqual(labels, families[family][1], family)
-            self.assertLessEqual(ONLY_WITH_TLS | ONLY_WITH_SERVICE, {row[0] for row in rows})
+            self.assertLessEqual(CONDITIONAL, {row[0] for row in rows})
         with self.subTest("the dashboard and the rules ask for what is there, and no label that is not"):
             expressions = dashboard_expressions() + alert_expressions()
             self.assertGreaterEqual(len(alert_expressions()), len(alert_names()))
             for expression in expressions:
-                for name in names_in(expression) - ONLY_WITH_TLS - ONLY_WITH_SERVICE:
+                for name in names_in(expression) - CONDITIONAL:
                     self.assertIsNotNone(family_of(name, families), f"{name} in {expression}")
                 for name, selector in re.findall(r"\b((?:raftd|process)_\w+)\{([^}]*)\}", expression):
                     asked = set(re.findall(r"(\w+)(?:=|!=|=~)\"", selector)) - {"job", "le"}
-                    if name not in ONLY_WITH_TLS | ONLY_WITH_SERVICE:
+                    if name not in CONDITIONAL:
                         self.assertLessEqual(asked, families[family_of(name, families)][1], expression)
         with self.subTest("each alert is tried in calm and in trouble"):
             tried = read(FOLDER, "alerts_test.yml")

@@ -273,7 +273,7 @@ SHORT = "|".join(["Watch/Watch one range", "KV/Range large", "KV/Txn ignore_valu
 EXEMPT = {
     "only members send it": [
         *(f"POST /raft/v1/{name}" for name in "append_entries request_vote read_index propose probe timeout_now transfer members install_snapshot "
-          "snapshot".split()), *(f"GET /raft/v1/{name}" for name in "status events reach trace/{id} failover tracebacks".split())],
+          "snapshot".split()), *(f"GET /raft/v1/{name}" for name in "status events reach trace/{id} failover tracebacks settings".split())],
     "it changes the cluster, and has no size": [
         "POST /v1/leader/transfer", "POST /v1/upgrade", "POST /v1/members", "PUT /v1/members", "POST /v1/members/{id}/promote",
         "POST /v1/members/{id}/snapshot", "DELETE /v1/members/{id}", "Maintenance/MoveLeader", "Maintenance/Downgrade",

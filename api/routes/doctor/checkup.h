@@ -10,6 +10,7 @@
 #include "api/metrics/clients.h"
 #include "api/metrics/limit_hits.h"
 #include "api/metrics/troubles.h"
+#include "api/routes/drift.h"
 #include "server/peers/peers.h"
 #include "server/access/ports.h"
 #include "server/access/token_warnings.h"
@@ -48,6 +49,7 @@ enum {
     CHECKUP_LIMIT_WARNING_MS = 60 * 1000,   /* A hit of a limit of the node is a warning for this long. */
     CHECKUP_LIMIT_HINT_MS = 15 * 60 * 1000, /* Any hit is a hint for this long. */
     CHECKUP_INCIDENT_MS = 5 * 60 * 1000,    /* An operation's incident is a hint for this long. */
+    CHECKUP_ROLLOUT_MS = 5 * 60 * 1000,     /* A change of tokens or bundles may take this long to the next machine. */
     CHECKUP_DRIFT_PER_MILLE = 10,           /* Clock drift that is worth reporting. */
     /* Half of what leases allow, because another clock may drift the other way. */
     CHECKUP_DRIFT_BAD_PER_MILLE = RAFT_LEASE_DRIFT_PERCENT * 10 / 2
@@ -269,6 +271,7 @@ struct checkup {
     uint64_t peers_term[2];
     uint64_t leader_last_index; /* In the first round. Later entries may still be in transit to the followers. */
     struct checkup_peer peers[2][RAFT_MEMBERS_MAX];
+    struct drift_survey survey; /* From the second round. Empty if this node has no token file. */
 };
 
 enum checkup_step_flags {
@@ -393,6 +396,7 @@ struct checkup_culprit {
  * `only` is NULL, considers only that operation. */
 struct checkup_culprit checkup_find_culprit(const struct checkup *checkup, enum operation_incident_kind kind,
                                             const struct checkup_operation *only);
+void checkup_drift(const struct checkup *checkup, struct checkup_findings *findings); /* Tokens and bundles. */
 void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_clients(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_limits(const struct checkup *checkup, struct checkup_findings *findings);
@@ -400,6 +404,8 @@ void checkup_limits(const struct checkup *checkup, struct checkup_findings *find
 void checkup_troubles(const struct checkup *checkup, struct checkup_findings *findings);
 
 /* -- Advice -- */
+
+#define CHECKUP_IN_FOLDER "in the folder of secrets" /* The place where raftd-bundle runs. */
 
 bool checkup_is_under_compose(const struct checkup *checkup);
 bool checkup_is_under_helm(const struct checkup *checkup);

@@ -9,11 +9,11 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define IN_FOLDER   "in the folder of secrets"
 #define MOUNT_AGAIN "stop raftd, mount the disk, and start raftd"
 
 static const struct service_command create_command = {"raftd-node create", SERVICE_RUNNABLE};
 static const struct service_command restore_command = {"raftd-node restore FILE", SERVICE_TEMPLATE};
+static const struct service_command verify_command = {"raftd-node verify FILE", SERVICE_TEMPLATE};
 static const struct service_command reset_command = {"raftd-node reset", SERVICE_RUNNABLE};
 static const struct service_command install_command = {"raftd-node install HOST.bundle", SERVICE_TEMPLATE};
 
@@ -68,9 +68,10 @@ static void add_update(struct checkup_finding *found, const char *words) {
 }
 
 static void add_new_machine(struct checkup_finding *found, const char *purpose) {
-    checkup_add_step(found, STEP_PLAIN, checkup_format_command(SERVICE_TEMPLATE, "raftd-bundle HOST"), "%s, " IN_FOLDER,
-                     purpose);
-    checkup_add_step(found, STEP_PLAIN, install_command, "then, on the new machine, which joins by itself");
+    checkup_add_step(found, STEP_PLAIN, checkup_format_command(SERVICE_TEMPLATE, "raftd-bundle HOST"),
+                     "%s, " CHECKUP_IN_FOLDER, purpose);
+    checkup_add_step(found, STEP_PLAIN, install_command,
+                     "then, on each machine, and last on the new one, which joins by itself");
 }
 
 /* Adds the steps that give the node another host name. The last one ends with `next`. */
@@ -78,8 +79,8 @@ static void add_new_host(const struct situation *situation, struct checkup_findi
                          enum service_action next) {
     checkup_add_step(found, STEP_CONDITIONAL,
                      checkup_format_command(SERVICE_TEMPLATE, "raftd-bundle %" PRIu64 "=HOST", situation->node->id),
-                     "%s, " IN_FOLDER, condition);
-    checkup_add_step(found, STEP_PLAIN, install_command, "then, on HOST");
+                     "%s, " CHECKUP_IN_FOLDER, condition);
+    checkup_add_step(found, STEP_PLAIN, install_command, "then install the other machines' bundles, and last, on HOST");
     checkup_add_command(found, format_action(situation, next));
 }
 
@@ -264,7 +265,7 @@ static void advise_removed(const struct situation *situation, struct checkup_fin
     }
     checkup_add_step(found, STEP_CONDITIONAL, format_action(situation, SERVICE_DISABLE), "to retire it, on its machine");
     checkup_add_step(found, STEP_PLAIN, checkup_format_command(SERVICE_RUNNABLE, "raftd-bundle %" PRIu64 "=", found->node),
-                     "then, " IN_FOLDER);
+                     "then, " CHECKUP_IN_FOLDER);
     add_join(situation, found, "to add it back instead");
 }
 
@@ -287,33 +288,42 @@ static void advise_lost_files(const struct situation *situation, struct checkup_
         return;
     }
     add_join(situation, found, "if the problem stays, once the other voters are a healthy majority");
-    checkup_add_step(found, STEP_CONDITIONAL, reset_command, "only if they are lost for good, on each machine with data");
-    checkup_add_step(found, STEP_PLAIN, restore_command, "then, with that backup, on one machine");
+    checkup_add_step(found, STEP_CONDITIONAL, verify_command,
+                     "only if they are lost for good, with that backup, on one machine");
+    checkup_add_step(found, STEP_CONDITIONAL, reset_command, "if it is whole, on each machine with data");
+    checkup_add_step(found, STEP_PLAIN, restore_command, "then, on one machine");
 }
 
 /* -- Certificates, tokens and options -- */
 
 static void advise_rejection(const struct situation *situation, struct checkup_finding *found) {
     clear_advice(found);
-    add_update(found, has_fact(situation, TOKEN_REJECTED) ? "to give all nodes the same tokens, " IN_FOLDER
-                                                          : "to renew the certificates, " IN_FOLDER);
+    add_update(found, has_fact(situation, TOKEN_REJECTED) ? "to give all nodes the same tokens, " CHECKUP_IN_FOLDER
+                                                          : "to renew the certificates, " CHECKUP_IN_FOLDER);
 }
 
 static void advise_renewal(const struct situation *situation, struct checkup_finding *found) {
     (void)situation;
     clear_advice(found);
-    add_update(found, "to renew the certificates, " IN_FOLDER);
+    add_update(found, "to renew the certificates, " CHECKUP_IN_FOLDER);
     checkup_remark(found, "no node restarts; if the authority expires, see docs/tls.md");
 }
 
 static void advise_token_change(const struct situation *situation, struct checkup_finding *found) {
     (void)situation;
-    add_update(found, "change tokens only " IN_FOLDER ", and run there");
+    add_update(found, "change tokens only " CHECKUP_IN_FOLDER ", and run there");
+}
+
+static void advise_same_tokens(const struct situation *situation, struct checkup_finding *found) {
+    (void)situation;
+    clear_advice(found);
+    add_update(found, "to give all nodes the same tokens, " CHECKUP_IN_FOLDER);
+    checkup_remark(found, "it refuses to undo an edit on the machine, and shows how to compare the files");
 }
 
 static void advise_option_change(const struct situation *situation, struct checkup_finding *found) {
     (void)situation;
-    add_update(found, "change options only " IN_FOLDER ", and run there");
+    add_update(found, "change options only " CHECKUP_IN_FOLDER ", and run there");
 }
 
 static void advise_limit(const struct situation *situation, struct checkup_finding *found) {
@@ -345,6 +355,7 @@ static const struct adviser {
 
     {&finding_refused, advise_rejection},
     {&finding_certificate_expires, advise_renewal},
+    {&finding_tokens_differ, advise_same_tokens},
     {&finding_short_token, advise_token_change},
     {&finding_token_like_operation, advise_token_change},
     {&finding_token_misplaced, advise_token_change},

@@ -224,6 +224,8 @@ static const struct cure {
 
     {&finding_certificate_expires, ALWAYS, 0, NULL, NO_COMMAND,
      "renew its TLS Secret; if its authority expires, first add a new one to the Secrets of all nodes; " RENEWAL},
+    {&finding_tokens_differ, ALWAYS, 0, NULL, NO_COMMAND, "wait two minutes, until all pods have reloaded the Secret"},
+    {&finding_tokens_differ, ALWAYS, 0, "if this lasts, read why a pod has not loaded it", LOG, ""},
     {&finding_tokens_optional, ALWAYS, 0, NULL, LOG, "the log lists clients without a token"},
     {&finding_tokens_optional, ALWAYS, 0, "once all have one", REQUIRE_TOKENS, ""},
     {&finding_tls_optional, ALWAYS, 0, NULL, LOG, "the log lists clients without TLS; then see " GUIDE "#use-tls"},

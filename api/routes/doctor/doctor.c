@@ -37,6 +37,7 @@ void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_f
         checkup_machine(checkup, out_findings);
         checkup_operations(checkup, out_findings);
         checkup_unstarted(checkup, out_findings);
+        checkup_drift(checkup, out_findings);
         checkup_clocks(checkup, out_findings);
         checkup_clients(checkup, out_findings);
         checkup_limits(checkup, out_findings);
@@ -170,6 +171,12 @@ static void take_status(struct visit *visit, const struct node_request *one, con
     }
 }
 
+static void take_settings(struct checkup *checkup, const struct node_request *one) {
+    if (one->object.size > 0) {
+        settings_parse(one->object, drift_add_member(&checkup->survey, one->id, checkup_find(checkup, one->id)->voter));
+    }
+}
+
 static void take(struct visit *visit, const struct node_request *one) {
     struct checkup *checkup = &visit->checkup;
     cJSON *value = one->body != NULL ? response_json_parse(one->body, one->size) : NULL;
@@ -177,6 +184,8 @@ static void take(struct visit *visit, const struct node_request *one) {
         checkup_take_reach(checkup, (size_t)(checkup_find(checkup, one->id) - checkup->nodes), value);
     } else if (strcmp(one->path, EVENTS) == 0) {
         checkup_take_peer_events(checkup, value);
+    } else if (strcmp(one->path, SETTINGS_PATH) == 0) {
+        take_settings(checkup, one);
     } else {
         take_status(visit, one, value);
     }
@@ -220,8 +229,22 @@ static void take_own_status(struct visit *visit, size_t place) {
     json_writer_discard(&writer);
 }
 
+static void request_settings(struct visit *visit) {
+    struct checkup *checkup = &visit->checkup;
+    for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
+        if (!node->member) {
+            continue;
+        }
+        if (node->id == checkup->self) {
+            settings_read(visit->request->api, drift_add_member(&checkup->survey, node->id, node->voter));
+        } else {
+            node_requests_add(visit->ask, node->id, node->url, SETTINGS_PATH, API_NODE_REQUEST_TIMEOUT_MS);
+        }
+    }
+}
+
 static void start_round(struct visit *visit) {
-    visit->ask = node_requests_create(visit->request->api, 2 * CHECKUP_NODES_MAX, on_round_done, visit);
+    visit->ask = node_requests_create(visit->request->api, 3 * CHECKUP_NODES_MAX, on_round_done, visit);
     for (size_t i = 0; i < visit->checkup.count; i++) {
         struct checkup_node *node = &visit->checkup.nodes[i];
         node->answered = false;
@@ -236,6 +259,9 @@ static void start_round(struct visit *visit) {
         if (visit->time == 1 && visit->checkup.leader_changes > CHECKUP_LEADER_CHANGES) {
             node_requests_add(visit->ask, node->id, node->url, EVENTS, API_NODE_REQUEST_TIMEOUT_MS);
         }
+    }
+    if (visit->time == 1 && visit->checkup.has_token_file) {
+        request_settings(visit);
     }
     if (visit->time == 1) {
         node_requests_check_ports(visit->ask, STATUS);

@@ -82,7 +82,7 @@ ROUTES = {
     "POST /raft/v1/snapshot": [Use("peer", "snapshot")],
     "POST /raft/v1/read_index": [Use("peer", None, peer_message), Use("peer", None, forwarded_query, at="leader")],
     "POST /raft/v1/probe": [Use("peer", None, lambda f, node: peer_message(f, node, machine="any", list=f.members([1], [])))],
-    **{f"GET /raft/v1/{name}": [Use("peer")] for name in ("status", "events", "reach", "trace/{id}", "failover", "tracebacks")},
+    **{f"GET /raft/v1/{name}": [Use("peer")] for name in ("status", "events", "reach", "trace/{id}", "failover", "tracebacks", "settings")},
 
     **{f"GET {path}": [Use(ANYBODY)] for path in ("/healthz", "/readyz", "/openapi.json", "/", "/{file}", "/version", "/health", "/livez")},
 }

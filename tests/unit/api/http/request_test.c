@@ -224,7 +224,7 @@ END_TEST
 
 START_TEST(a_page_whose_name_was_pointed_here_does_not_read_what_is_for_peers) {
     struct harness *harness = harness_begin();
-    static const char *const paths[] = {"/raft/v1/status", "/raft/v1/events", "/raft/v1/reach"};
+    static const char *const paths[] = {"/raft/v1/status", "/raft/v1/events", "/raft/v1/reach", "/raft/v1/settings"};
     static const struct {
         const char *host;
         const char *language;
