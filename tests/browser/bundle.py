@@ -1,6 +1,8 @@
 """The page of real nodes on machines that have a bundle."""
 
+import pathlib
 import shutil
+import tempfile
 
 from cluster import Cluster  # Also puts tests/cluster on the path.
 from page_case import PageCase
@@ -81,3 +83,33 @@ class WithBundle(PageCase):
         self.wait_for_state("waiting")
         self.wait_for_words(".cure", "raftd-node join")
         self.check_view("emptied")
+
+
+class MissedBundle(PageCase):
+    def test_the_machine_is_named_with_the_line_to_type(self):
+        if self.raftd is None:
+            self.skipTest("needs --raftd to start nodes of its own")
+        if not can_mount():
+            self.skipTest("file systems of its own take root, and the right to mount")
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        token = "8d2b6f4a1c9e47b3d5f0"
+        (folder / "tokens").write_text(f"admin {token}\npeer 3f1c9a7e5b2d48c6a0e7\n")
+        current, outdated = BundleMachine(folder / "current"), BundleMachine(folder / "outdated")
+        for machine, serial in ((current, 1799000001), (outdated, 1799000000)):
+            machine.install_bundle(serial)
+            machine.backdate_bundle(seconds=3600)
+        cluster = Cluster(self.raftd, 3, "--token-file", str(folder / "tokens"), token=token)
+        cluster.within = current.within
+        self.enterContext(cluster)
+        cluster.kill(3)
+        cluster.within = outdated.within
+        cluster.start(3)
+
+        self.open_page(cluster.url(1), place="#/")
+        self.wait_for_state("token")
+        self.browser.type_into("#token", token)
+        self.browser.click("#token-form button.primary")
+        self.wait_for_words("#findings", "Node 3 on db3 has an older bundle than node 1")
+        self.wait_for_words(".cure", "ssh db3 sudo raftd-node install - <db3.bundle")
+        self.wait_for_state("findings")
+        self.keep_picture("bundle-missed")

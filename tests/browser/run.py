@@ -61,7 +61,8 @@ CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages]
 CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs]
-CLUSTERS += [bundle.WithBundle, helm.UnderHelm, services.Services, services.Timers, auction.Auction, screenshots.Screenshots]
+CLUSTERS += [bundle.WithBundle, bundle.MissedBundle, helm.UnderHelm, services.Services, services.Timers, auction.Auction]
+CLUSTERS += [screenshots.Screenshots]
 
 
 def make_suite(browser, url, nodes, pictures):
