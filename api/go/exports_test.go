@@ -55,6 +55,7 @@ var (
 	_ = raftd.Event{Entry: raftd.Entry{Key: "", Value: json.RawMessage{}, Modified: uint64(0)}, Index: uint64(0)}
 	_ = []raftd.EventType{raftd.Event{}.Type, raftd.EventReset, raftd.EventPut, raftd.EventDelete, raftd.EventSynced}
 	_ = raftd.Result{Value: json.RawMessage{}, Index: uint64(0)}
+	_ = []func(any) error{raftd.Entry{}.Decode, raftd.Event{}.Decode, raftd.Result{}.Decode}
 	_ = []error{
 		raftd.ErrRejected, raftd.ErrUnknownOutcome, raftd.ErrResultOmitted, raftd.ErrLockLost,
 		raftd.ErrNotFound, raftd.ErrConflict, raftd.ErrLocked, raftd.ErrUnavailable, raftd.ErrClosed,

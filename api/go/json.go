@@ -50,6 +50,17 @@ func decode(text json.RawMessage, v any, class error) error {
 	return wrongType(decoder.Decode(v), class)
 }
 
+// decodeInto checks the caller's destination v, and stores text in it.
+func decodeInto(text json.RawMessage, v any) error {
+	if err := checkDestination(v); err != nil {
+		return err
+	}
+	if len(text) == 0 {
+		return invalidArgument("there is no value to decode; among events, only a put has one")
+	}
+	return decode(text, v, ErrRejected)
+}
+
 // isPlainString reports whether valid JSON is a string without escapes.
 func isPlainString(text json.RawMessage) bool {
 	return len(text) >= 2 && text[0] == '"' && text[len(text)-1] == '"' && bytes.IndexByte(text, '\\') < 0

@@ -16,6 +16,12 @@ type Entry struct {
 	Modified uint64 // the key's version: the log index of its last change
 }
 
+// Decode decodes the entry's value into value, as [Client.Get] does. Unlike
+// json.Unmarshal, it keeps a number in an interface exact, as a json.Number.
+func (e Entry) Decode(value any) error {
+	return decodeInto(e.Value, value)
+}
+
 // Get decodes the value of a key into value, unless that is nil, and returns
 // the key's version. If there is no such key, it fails with [ErrNotFound].
 //

@@ -31,6 +31,11 @@ type Result struct {
 	Index uint64 // the log index that the result reflects
 }
 
+// Decode decodes the result into value, as [Entry.Decode] does.
+func (r Result) Decode(value any) error {
+	return decodeInto(r.Value, value)
+}
+
 // Watch calls each with the present state of a key, and then with its changes.
 // Of several quick changes, it may deliver only the last.
 //
