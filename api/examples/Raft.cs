@@ -5,7 +5,8 @@
 //   Raft follow QUERY     prints the result of a query, and each new one when it changes
 //   Raft watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by commas or spaces; RAFTD_TOKEN is the access token.
+// Exit codes: 1 rejected, 2 usage error, 3 gave up.
 // With Mono, compile it with -r:System.Net.Http.
 using System;
 using System.Collections.Generic;
@@ -137,7 +138,7 @@ public class Raft {
 
     static async Task<int> Run(string[] arguments) {
         var urls = Environment.GetEnvironmentVariable("RAFTD_URLS") ?? "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003";
-        var raft = new Raft(urls.Split(new[] { ' ' }, StringSplitOptions.RemoveEmptyEntries), Environment.GetEnvironmentVariable("RAFTD_TOKEN"));
+        var raft = new Raft(urls.Split(new[] { ',', ' ', '\t', '\n' }, StringSplitOptions.RemoveEmptyEntries), Environment.GetEnvironmentVariable("RAFTD_TOKEN"));
         var what = arguments.FirstOrDefault();
         try {
             if (what == "propose" || what == "query") {

@@ -5,7 +5,8 @@
 //   java Raft.java follow QUERY     prints the result of a query, and each new one when it changes
 //   java Raft.java watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by commas or spaces; RAFTD_TOKEN is the access token.
+// Exit codes: 1 rejected, 2 usage error, 3 gave up.
 // -Djavax.net.ssl.trustStore names your own certificate authority.
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -172,7 +173,7 @@ public class Raft {
 
     public static void main(String[] arguments) throws Exception {
         String urls = System.getenv().getOrDefault("RAFTD_URLS", "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003");
-        Raft raft = new Raft(List.of(urls.trim().split("\\s+")), System.getenv("RAFTD_TOKEN"));
+        Raft raft = new Raft(List.of(urls.replace(',', ' ').trim().split("\\s+")), System.getenv("RAFTD_TOKEN"));
         String what = arguments.length > 0 ? arguments[0] : "";
         try {
             if (what.equals("propose") || what.equals("query")) {

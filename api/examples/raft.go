@@ -6,7 +6,8 @@
 //	go run raft.go follow QUERY     prints the result of a query, and each new one when it changes
 //	go run raft.go watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by commas or spaces; RAFTD_TOKEN is the access token.
+// Exit codes: 1 rejected, 2 usage error, 3 gave up.
 // It needs Go 1.19. SSL_CERT_FILE names your own certificate authority.
 package main
 
@@ -178,7 +179,7 @@ func main() {
 	if nodes == "" {
 		nodes = "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003"
 	}
-	raft := Raft{Nodes: strings.Fields(nodes), Token: os.Getenv("RAFTD_TOKEN")}
+	raft := Raft{Nodes: strings.Fields(strings.ReplaceAll(nodes, ",", " ")), Token: os.Getenv("RAFTD_TOKEN")}
 	arguments := append(os.Args[1:], "", "")
 	show := func(result json.RawMessage) { fmt.Println(string(result)) }
 	var err error

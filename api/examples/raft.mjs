@@ -6,13 +6,14 @@
 //   node raft.mjs follow QUERY     prints the result of a query, and each new one when it changes
 //   node raft.mjs watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by commas or spaces; RAFTD_TOKEN is the access token.
+// Exit codes: 1 rejected, 2 usage error, 3 gave up.
 // NODE_EXTRA_CA_CERTS names your own certificate authority.
 // For keys, locks and live copies, use the package in api/javascript (docs/clients.md).
 import { randomUUID } from "node:crypto";
 import { createInterface } from "node:readline";
 
-const nodes = (process.env.RAFTD_URLS ?? "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003").split(" ");
+const nodes = (process.env.RAFTD_URLS ?? "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003").split(/[\s,]+/).filter(Boolean);
 const headers = process.env.RAFTD_TOKEN ? { Authorization: `Bearer ${process.env.RAFTD_TOKEN}` } : {};
 class Refused extends Error {} // A retry would be rejected too.
 const sleep = (ms) => new Promise((wake) => setTimeout(wake, ms));

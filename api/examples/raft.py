@@ -9,7 +9,8 @@ however often it is sent.
     raft.py follow QUERY     prints the result of a query, and each new one when it changes
     raft.py watch [INDEX]    prints every committed command, from this log index on (1)
 
-RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up."""
+RAFTD_URLS lists the nodes, separated by commas or spaces; RAFTD_TOKEN is the access token.
+Exit codes: 1 rejected, 2 usage error, 3 gave up."""
 import http.client
 import json
 import os
@@ -22,7 +23,7 @@ import urllib.request
 import uuid
 from typing import Any, Iterator
 
-NODES = os.environ.get("RAFTD_URLS", "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003").split()
+NODES = os.environ.get("RAFTD_URLS", "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003").replace(",", " ").split()
 HEADERS = {"Authorization": "Bearer " + os.environ["RAFTD_TOKEN"]} if "RAFTD_TOKEN" in os.environ else {}
 
 

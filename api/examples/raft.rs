@@ -6,7 +6,8 @@
 //   raft follow QUERY     prints the result of a query, and each new one when it changes
 //   raft watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by commas or spaces; RAFTD_TOKEN is the access token.
+// Exit codes: 1 rejected, 2 usage error, 3 gave up.
 // It needs Rust 1.63.
 use std::io::{BufRead, BufReader, Read};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -139,7 +140,7 @@ pub fn new_key() -> String {
 
 fn main() {
     let urls = std::env::var("RAFTD_URLS").unwrap_or_else(|_| "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003".into());
-    let mut raft = Raft { nodes: urls.split_whitespace().map(str::to_string).collect(), token: std::env::var("RAFTD_TOKEN").ok() };
+    let mut raft = Raft { nodes: urls.replace(',', " ").split_whitespace().map(str::to_string).collect(), token: std::env::var("RAFTD_TOKEN").ok() };
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let show = |text: &str| println!("{text}");
     let failure = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {

@@ -6,10 +6,12 @@
 #   raft.sh follow QUERY     prints the result of a query, and each new one when it changes
 #   raft.sh watch [INDEX]    prints every committed command, from this log index on (1)
 #
-# RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+# RAFTD_URLS lists the nodes, separated by commas or spaces; RAFTD_TOKEN is the access token.
+# Exit codes: 1 rejected, 2 usage error, 3 gave up.
 # It needs curl 7.84. CURL_CA_BUNDLE names your own certificate authority.
 set -euo pipefail
-read -ra nodes <<<"${RAFTD_URLS:-http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003}"
+urls=${RAFTD_URLS:-http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003}
+read -ra nodes <<<"${urls//,/ }"
 node=0
 
 # curl reads the headers from a file: the token must not show in the list of processes.

@@ -12,7 +12,7 @@ import time
 import unittest
 
 from client_test import COUNTER
-from harness import ROOT, ClusterTest, wait_for
+from harness import ROOT, ClusterTest, free_ports, wait_for
 from tokens_test import TOKENS, bearer, put_tokens
 
 COMMANDS = 90
@@ -249,6 +249,17 @@ class ScriptsTest(ClusterTest):
             if process.poll() is None:
                 os.killpg(process.pid, 9)
             process.wait()
+
+    def test_each_client_takes_urls_with_commas_and_spaces(self):
+        node = self.cluster(1, extra=["--machine", COUNTER]).start().nodes[0]
+        self.assertEqual(node.propose(7).status, 200)
+        dead, live = (f"http://127.0.0.1:{port}" for port in (*free_ports(1), node.port))
+        for name in filter(HAS_TOOLS.get, HAS_TOOLS):
+            self.command = self.get_command(name)
+            for urls in (f"{dead},{live}", f"{dead} {live}", f", {live},\t{dead},"):
+                with self.subTest(client=name, urls=urls):
+                    self.urls = urls
+                    self.assertEqual(self.ask("query", "null\n"), (0, [7], ""))
 
     def test_each_has_a_test(self):
         self.assertEqual(set(os.listdir(EXAMPLES)), set(HAS_TOOLS))
