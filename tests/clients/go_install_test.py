@@ -11,16 +11,33 @@ from pathlib import Path
 
 from rig import Rig  # Also puts tests/cluster on the path.
 
+import election
 import manual
 from harness import DEADLINE, ROOT, wait_for
 from node_logs import LoggedTest
+from sample_machines import Sqlite
 
 VERSION = Path(ROOT, "VERSION").read_text().strip()
 HOST = "git.example.invalid"
+CANDIDATE = """
+if len(os.Args) > 1 {
+    check(lead(ctx, db, os.Args[1], func(context.Context) error { time.Sleep(time.Hour); return nil }))
+} else if address, err := findLeader(ctx, db); !errors.Is(err, raftd.ErrNotFound) {
+    check(err)
+    fmt.Print(address)
+}
+"""
 
 
 def find_blocks(language, page="docs/clients.md", heading="In Go"):
     return re.findall(rf"^```{language}\n(.*?)^```$", manual.page(page, heading), re.MULTILINE | re.DOTALL)
+
+
+def make_program(body: str, *imports: str) -> str:
+    """Returns the manual's first example, with `body` in place of its calls."""
+    first = find_blocks("go")[0]
+    start = first[:first.index("\tdefer db.Close()\n")].replace('"fmt"', "\n".join(f'"{name}"' for name in ("fmt", *imports)))
+    return f"{start}{body}}}\n"
 
 
 class GoInstallTest(LoggedTest):
@@ -39,8 +56,8 @@ class GoInstallTest(LoggedTest):
         self.assertEqual(result.returncode, 0, f"{script}\n{result.stdout}{result.stderr}")
         return result.stdout
 
-    def start_cluster(self, count, tokens=None):
-        rig = Rig(count, tokens=tokens)
+    def start_cluster(self, count, tokens=None, extra=()):
+        rig = Rig(count, tokens=tokens, extra=extra)
         self.addCleanup(rig.close)
         self.environment["RAFTD_URLS"] = ",".join(rig.urls)
         return rig
@@ -56,8 +73,20 @@ class GoInstallTest(LoggedTest):
         self.assertEqual(self.call("gofmt -d main.go"), "")
         self.assertRegex(self.call("./app"), r"\A\{8 true\} 1\n0 (\d+)\n1 \1\n2 \1\n\Z")
 
+    def check_comments(self, blocks: list[str], *imports: str) -> list[str]:
+        """Runs the blocks in order, and checks that they print their comments. Returns those."""
+        self.build(make_program("".join(f"{{\n{block}}}\n" for block in blocks), *imports))
+        printed = re.findall(r"fmt\.Print.*\) // (.*)", "".join(blocks))
+        self.assertEqual(self.call("./app").splitlines(), printed)
+        return printed
+
     def test_from_a_clone(self):
         self.check_first_example()
+        self.assertIn("missing ziphash", self.call("! go mod verify 2>&1"))
+
+    def test_from_a_clone_under_a_name_that_verifies(self) -> None:
+        self.build(find_blocks("go")[0].replace('"raftd"', '"raftd.invalid/raftd"'), find_blocks("sh")[2].replace("CLONE", ROOT))
+        self.assertEqual(self.call("go mod verify"), "all modules verified\n")
 
     def test_from_a_git_url_with_the_tag_of_the_release(self):
         shutil.copytree(Path(ROOT, "api/go"), self.folder / "clone/api/go")
@@ -68,15 +97,25 @@ class GoInstallTest(LoggedTest):
                       GITHUB_REF_NAME=v{VERSION} && {push}""", self.folder / "clone")
         self.check_first_example(find_blocks("sh")[1].replace("HOST", HOST).replace("PATH", "raftd").replace("VERSION", VERSION))
         self.assertIn(f"{HOST}/raftd.git/api/go v{VERSION}", self.call("go list -m raftd"))
+        self.assertIn("missing ziphash", self.call("! go mod verify 2>&1"))
+        wrong_sum = "A" * 43 + "="
+        self.assertIn("checksum mismatch", self.call(f"""sed -i '1s/h1:.*/h1:{wrong_sum}/' go.sum && go clean -modcache
+                                                        ! GOPRIVATE={HOST} go build 2>&1"""))
 
     def test_later_examples_print_their_comments(self):
         self.start_cluster(1)
-        first, *others = find_blocks("go")
-        start = first[:first.index("\tdefer db.Close()\n")].replace('"fmt"', '"errors"\n"fmt"\n"time"')
-        self.build(start + "".join(f"{{\n{block}}}\n" for block in others) + "}\n")
-        printed = re.findall(r"fmt\.Print.*\) // (.*)", "".join(others))
-        self.assertGreater(len(printed), 5)
-        self.assertEqual(self.call("./app").splitlines(), printed)
+        self.assertGreater(len(self.check_comments(find_blocks("go")[1:], "errors", "time")), 5)
+
+    @unittest.skipUnless(os.path.exists(Sqlite.argument), "the machine sqlite was left out")
+    def test_blob_example_prints_its_comment(self) -> None:
+        self.start_cluster(1, extra=["--machine", Sqlite.argument])
+        self.assertEqual(len(self.check_comments(find_blocks("go", "docs/sqlite.md", "Store a blob"), "encoding/hex")), 1)
+
+    def test_election(self) -> None:
+        [recipe] = find_blocks("go", "docs/recipes.md", "A leader election")
+        self.build(make_program(CANDIDATE, "errors", "os", "time") + recipe)
+        rig = self.start_cluster(1)
+        election.check(self, rig, [str(self.app / "app")], self.environment)
 
     def start_worker(self, name):
         """Returns the process, and a function that returns the fences under which it has used a number of threads."""

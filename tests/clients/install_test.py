@@ -14,6 +14,7 @@ from pathlib import Path
 
 from rig import Rig  # Also puts tests/cluster on the path.
 
+import election
 import manual
 from applications import Banks
 from harness import ClusterTest, free_ports, wait_for
@@ -23,6 +24,13 @@ ROOT = Path(__file__).resolve().parents[2]
 VERSION = (ROOT / "VERSION").read_text().strip()
 TUTORIAL = "docs/own-state-machine.md"
 LICENSE = (ROOT / "LICENSE").read_text()
+CANDIDATE = """
+import raftd, sys, time
+if sys.argv[1:]:
+    lead(raftd.Client(), sys.argv[1], lambda lost: time.sleep(3600))
+else:
+    print(find_leader(raftd.Client()) or "", end="")
+"""
 COMMONJS = """
 import { Client } from "raftd-client";
 import { Machine } from "raftd-client/machine";
@@ -40,10 +48,10 @@ class InstallTest(ClusterTest):
     def setUp(self):
         self.folder = Path(tempfile.mkdtemp(prefix="raftd-install-"))
         self.addCleanup(shutil.rmtree, self.folder)
-        rig = Rig(1)
-        self.addCleanup(rig.close)
+        self.rig = Rig(1)
+        self.addCleanup(self.rig.close)
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "MAKE", "GIT_", "RAFTD_"))}
-        self.environment["RAFTD_URLS"] = rig.urls[0]
+        self.environment["RAFTD_URLS"] = self.rig.urls[0]
 
     def call(self, *command, status=0):
         result = subprocess.run(command, cwd=self.folder, env=self.environment, capture_output=True, text=True, timeout=150, check=False)
@@ -96,6 +104,10 @@ class InstallTest(ClusterTest):
         shutil.copytree(ROOT / "server/machine/examples/jobs", self.folder / "copy")
         self.assertRegex(self.call(python, "-m", "unittest", "discover", "copy"), "Ran [1-9]")
         self.call("mypy", "--strict", "--python-executable", python, "copy")
+
+    def test_election_in_python(self) -> None:
+        program = self.folder / self.write("candidate.py", examples("python", "docs/recipes.md")[0] + CANDIDATE)
+        election.check(self, self.rig, [sys.executable, "-B", str(program)], {**self.environment, "PYTHONPATH": f"{ROOT}/api/python"})
 
     def test_the_readme_has_the_bank_of_the_tutorial(self):
         self.assertEqual(examples("python", "README.md")[0], examples("python", TUTORIAL)[0])
