@@ -1,5 +1,6 @@
 #include "server/subcommands/probe.h"
 
+#include "server/access/tls.h"
 #include "server/access/token_file.h"
 #include "server/base/command_line.h"
 #include "server/base/memory.h"
@@ -34,9 +35,11 @@ enum options_end probe_read(const char *const *arguments, const char *const *env
     *out_request =
         (struct probe_request){.token_file = command_line_setting(environment, "RAFTCTL_TOKEN_FILE", COMMAND_LINE_PATH)};
     const struct command_line_option options[] = {{"data-dir", &out_request->data_dir, NULL},
-                                                  {"certificate", &out_request->certificate, NULL}};
+                                                  {"certificate", &out_request->certificate, NULL},
+                                                  {"authorities", &out_request->authorities, NULL}};
     const enum options_end end =
-        options_read_few("probe [--data-dir FOLDER | --certificate FILE | URL]", arguments, options, 2, &url, out_message);
+        options_read_few("probe [--data-dir FOLDER | --certificate FILE [--authorities FILE] | URL]", arguments, options, 3,
+                         &url, out_message);
     if (end != OPTIONS_RUN) {
         return end;
     }
@@ -208,11 +211,32 @@ static void print_hosts(FILE *out, gnutls_x509_crt_t certificate) {
     }
 }
 
-static void probe_certificate(const char *path, FILE *out) {
+/* Returns NULL if one of the authorities in the file vouches for the certificate now, and otherwise the reason. */
+static const char *verify_certificate(gnutls_x509_crt_t certificate, const char *authorities) {
+    gnutls_x509_trust_list_t trusted = NULL;
+    unsigned status = 0;
+    const bool is_checked =
+        gnutls_x509_trust_list_init(&trusted, 0) == 0 &&
+        gnutls_x509_trust_list_add_trust_file(trusted, authorities, NULL, GNUTLS_X509_FMT_PEM, 0, 0) > 0 &&
+        gnutls_x509_trust_list_verify_crt(trusted, &certificate, 1, 0, &status, NULL) == 0;
+    gnutls_x509_trust_list_deinit(trusted, 1);
+    if (!is_checked) {
+        return "the authorities cannot be read";
+    }
+    const char *reason = tls_explain_status(status);
+    return reason != NULL || status == 0 ? reason : "the certificate is not signed by one of the authorities";
+}
+
+static void probe_certificate(const struct probe_request *request, FILE *out) {
     gnutls_datum_t text = {0};
     gnutls_x509_crt_t certificate = NULL;
-    if (gnutls_load_file(path, &text) == 0 && gnutls_x509_crt_init(&certificate) == 0 &&
-        gnutls_x509_crt_import(certificate, &text, GNUTLS_X509_FMT_PEM) == 0) {
+    const bool is_read = gnutls_load_file(request->certificate, &text) == 0 && gnutls_x509_crt_init(&certificate) == 0 &&
+                         gnutls_x509_crt_import(certificate, &text, GNUTLS_X509_FMT_PEM) == 0;
+    if (request->authorities != NULL) {
+        const char *reason =
+            is_read ? verify_certificate(certificate, request->authorities) : "the certificate cannot be read";
+        print_state(out, reason == NULL ? "trusted" : "untrusted", reason == NULL ? "" : reason);
+    } else if (is_read) {
         print_hosts(out, certificate);
     }
     gnutls_x509_crt_deinit(certificate);
@@ -221,7 +245,7 @@ static void probe_certificate(const char *path, FILE *out) {
 
 void probe_run(const struct probe_request *request, FILE *out) {
     if (request->certificate != NULL) {
-        probe_certificate(request->certificate, out);
+        probe_certificate(request, out);
     } else if (request->data_dir != NULL) {
         probe_directory(request->data_dir, out);
     } else {

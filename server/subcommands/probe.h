@@ -18,7 +18,8 @@
  *
  * A data directory also has `unused`, even if its node runs. That is true if it has no snapshot and no command.
  *
- * For a certificate, the output is only a line `host NAME` for each of its names and addresses. */
+ * For a certificate, the output is only a line `host NAME` for each of its names and addresses. With `--authorities`, it is
+ * only `state`, which is `trusted` or `untrusted` at this machine's time, and `reason`. */
 #ifndef RAFTD_PROBE_H
 #define RAFTD_PROBE_H
 
@@ -29,11 +30,13 @@
 struct probe_request {
     const char *data_dir;    /* The directory of a stopped node. NULL: the node is running at `node`. Borrowed. */
     const char *certificate; /* The path of a certificate to probe instead of a node, or NULL. Borrowed. */
+    const char *authorities; /* The path of the authorities to verify `certificate` against, or NULL. Borrowed. */
     const char *token_file;  /* RAFTCTL_TOKEN_FILE, or NULL. Borrowed. */
     struct local_node node;
 };
 
-/* Parses the arguments after `probe`: one option, a URL, or nothing for the running node of RAFTD_DATA_DIR. */
+/* Parses the arguments after `probe`: a data directory, a certificate, a URL, or nothing for the running node of
+ * RAFTD_DATA_DIR. */
 enum options_end probe_read(const char *const *arguments, const char *const *environment, struct probe_request *out_request,
                             struct options_message *out_message);
 

@@ -88,6 +88,14 @@ class InputTest(unittest.TestCase):
         self.assertEqual(self.probe_certificate("node1.key"), (0, ""))
         self.assertEqual(self.probe_certificate("missing.pem"), (0, ""))
 
+    def test_a_certificate_is_verified_against_the_authorities(self):
+        own, other = (make_certs(tempfile.mkdtemp(dir=self.folder), 1) for _ in range(2))
+        for certificate, authorities, output in [(f"{own}/node1.pem", f"{own}/ca.pem", "state trusted"),
+                                                 (f"{own}/node1.pem", f"{other}/ca.pem", "state untrusted\nreason .*not signed by"),
+                                                 (f"{own}/node1.pem", "missing.pem", "state untrusted\nreason the authorities cannot be read"),
+                                                 ("missing.pem", f"{own}/ca.pem", "state untrusted\nreason the certificate cannot be read")]:
+            self.assertRegex(self.probe_certificate(certificate, "--authorities", authorities)[1], output)
+
     def test_unknown_option_is_rejected(self):
         self.assertEqual(self.probe_certificate("missing.pem", "--unknown"), (2, ""))
 
