@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shlex
 import shutil
 import subprocess
 import tarfile
@@ -61,12 +62,58 @@ class BundleInputTest(unittest.TestCase):
         for line, cause in ("2 node3:8001", "two lines for node 2"), ("#3 node3:8001", "the line '#3 node3:8001' of the file nodes"):
             (self.folder / "nodes").write_text(f"1 node1:8001\n2 node2:8001\n{line}\n")
             self.assertIn(cause, self.run_script(status=1).stderr)
+        (self.folder / "nodes").write_text("1 node1:8001\n2 node_2:8001\n")
+        self.assertIn("in the file nodes, 'node_2:8001'", self.run_script(status=2).stderr)
 
     def test_a_stray_word_adds_no_node(self):
         self.assertIn("Exit codes", self.run_script("help").stdout)
         self.assertIn("'Cloud' follows --token", self.run_script("--token", "read", "Grafana", "Cloud", status=2).stderr)
         self.run_script("--token", "read", "Grafana Cloud", "--name", "balancer")
         self.assertEqual(self.read_bundled("nodes"), "1 node1:8001\n2 node2:8001\n")
+
+    def test_each_change_of_the_list_is_named_with_the_command_that_undoes_it(self):
+        self.run_script("[fd00::3]:9003")
+        before = self.read_bundled("nodes")
+        for argument, change in ("renew", "Added node 4 at renew:8001"), ("2=db2", "Moved node 2 to db2:8001"), ("3=", "Dropped node 3"):
+            message = self.run_script(argument).stderr
+            self.assertIn(change, message)
+            self.run_script(*shlex.split(message.partition("To undo that: raftd-bundle ")[2]))
+            self.assertEqual(self.read_bundled("nodes"), before)
+        self.assertEqual(self.run_script("node1", "2=node2").stderr, "")
+        self.assertIn("no node 7 to drop", self.run_script("7=").stderr)
+
+    def test_a_host_or_an_id_that_is_given_twice_is_named(self):
+        self.assertIn("NODE3 is given twice", self.run_script("node3", "NODE3").stderr)
+        self.assertIn("node 4 is given twice", self.run_script("4=node4", "4=node5").stderr)
+        self.folder = pathlib.Path(tempfile.mkdtemp(dir=self.work))
+        self.assertIn("node1 is given twice", self.run_script("node1:8001", "node1:8002", status=2).stderr)
+
+    def test_a_name_that_has_a_token_is_named(self):
+        with open(self.folder / "tokens", "a", encoding="utf-8") as tokens:
+            tokens.write("# read 0123456789abcdef old\nread 0123456789abcdef Grafana Cloud  # since May\nread fedcba9876543210 10\n")
+        for name, has_token in ("shop", False), ("shop", True), ("Grafana Cloud", True), ("Grafana", False), ("old", False), ("1e1", False):
+            done = self.run_script("--token", "write", name)
+            self.assertEqual(f"'{name}' has a token already" in done.stderr, has_token, name)
+            self.assertRegex(done.stdout, "^[0-9a-f]{32}\n$")
+
+    def test_an_option_with_a_wrong_case_or_prefix_is_named(self):
+        slips = "raftd_machine", "RAFTD_Machine", "RAFT_MACHINE", "RAFTDMACHINE", "ETCD_MACHINE", "  MACHINE "
+        others = "# MACHINE=etcd\nPYTHONPATH=/opt\nBANK_MACHINE=1\nLOG_LEVEL=1\nRAFTD_LOG_LEVEL=debug\n"
+        (self.folder / "options").write_text("".join(f"{name}=etcd\n" for name in slips) + others)
+        self.assertEqual(self.run_script().stderr.splitlines(),
+                         [f"raftd-bundle: warning: line {number} of the file options sets {name.strip()}, which raftd ignores. "
+                          "Its option is RAFTD_MACHINE" for number, name in enumerate(slips, 1)])
+
+    def test_a_value_may_follow_an_equals_sign(self):
+        token = self.run_script("--name=balancer", "--token=write:a=b", "shop").stdout.strip()
+        self.assertIn(f"write:a=b  {token}  shop\n", self.read_bundled("tokens"))
+        self.assertEqual((self.folder / "names").read_text(), "balancer\n")
+
+    def test_a_late_help_changes_nothing(self):
+        before = (self.folder / "serial").read_text()
+        for arguments in ["node3", "--help"], ["--token", "write", "--help"], ["--wrong", "-h"]:
+            self.assertIn("Exit codes", self.run_script(*arguments).stdout)
+        self.assertEqual((self.folder / "serial").read_text(), before)
 
     def test_a_new_token_has_a_name_that_nodes_accept(self):
         for name in "Zo\u00eb", "n" * 65:

@@ -2,12 +2,15 @@
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tarfile
 import tempfile
+import time
 import unittest
 
+import manual
 from harness import ROOT, run_raftd
 
 SCRIPT = os.path.join(ROOT, "server", "package", "raftd-bundle")
@@ -21,15 +24,45 @@ class BundleTest(unittest.TestCase):
         self.folder = self.work / "Ann's \"secrets\" $HOME"
         self.folder.mkdir()
         self.environment = dict(os.environ)
+        self.script = SCRIPT
 
     def attempt(self, *arguments):
-        return subprocess.run([shutil.which("dash"), SCRIPT, *arguments], cwd=self.folder, env=self.environment, umask=0o022,
+        return subprocess.run([shutil.which("dash"), self.script, *arguments], cwd=self.folder, env=self.environment, umask=0o022,
                               capture_output=True, encoding="utf-8", check=False)
 
     def run_script(self, *arguments):
         done = self.attempt(*arguments)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
+
+    def set_clock(self, seconds):
+        """Stops the clock of `date`, which gives certificates their start. OpenSSL keeps the real time."""
+        clock = self.work / "date"
+        clock.write_text(f'#!/bin/sh\nexec {shutil.which("date")} -d @{int(seconds)} "$@"\n')
+        clock.chmod(0o755)
+        self.environment["PATH"] = f"{self.work}:{os.environ['PATH']}"
+
+    def run_ahead(self, *arguments):
+        """Runs the script once with a clock that is nine hours ahead, which OpenSSL uses to verify, too."""
+        ahead = int(time.time()) + 9 * 3600
+        self.set_clock(ahead)
+        openssl = self.work / "openssl"
+        openssl.write_text(f'#!/bin/sh\n[ "$1" != verify ] || {{ shift; set -- verify -attime {ahead} "$@"; }}\n'
+                           f'exec {shutil.which("openssl")} "$@"\n')
+        openssl.chmod(0o755)
+        self.run_script(*arguments)
+        self.environment = dict(os.environ)
+
+    def read_manifest(self, name="node1"):
+        """Returns {name: [number]}."""
+        manifest = {}
+        for line in (self.unpack(name) / "manifest").read_text().splitlines():
+            manifest.setdefault(line.split()[0], []).append(int(line.split()[1]))
+        return manifest
+
+    def verify(self, name="node1"):
+        """Returns the state and the reason by which raftd-node accepts the bundle's certificate."""
+        return run_raftd("probe", "--certificate", "node.pem", "--authorities", "trusted.pem", cwd=self.unpack(name)).stdout
 
     def read_folder(self):
         return {path.name: path.read_bytes() for path in self.folder.iterdir()}
@@ -98,26 +131,47 @@ class BundleTest(unittest.TestCase):
         self.assertEqual(self.read("nodes"), "2 node2:8001\n3 db3:8001\n4 node4:8001\n")
         self.assertEqual(sorted(name for name in after if name.endswith(".bundle")), ["db3.bundle", "node2.bundle", "node4.bundle"])
         self.assertNotEqual(after["node2.bundle"], before["node2.bundle"])
-        earlier, serial = (int(line) for line in after["serial"].split())
-        self.assertEqual(earlier, int(before["serial"]))
-        self.assertGreater(serial, earlier)
+        self.assertEqual(after["serial"].split()[:2], before["serial"].split())
+        self.assertGreater(int(after["serial"].split()[-1]), int(before["serial"].split()[-1]))
         for name in "ca.key", "ca.pem", "tokens", "admin.token", "options":
             self.assertEqual(after[name], before[name])
 
     def test_the_serial_rises_if_the_clock_stands_still_or_goes_back(self):
-        clock = self.work / "date"
-        self.environment["PATH"] = f"{self.work}:{os.environ['PATH']}"
-        for time, serial in (1700000000, 1700000000), (1700000000, 1700000001), (1600000000, 1700000002), (1800000000, 1800000000):
-            clock.write_text(f'#!/bin/sh\nexec {shutil.which("date")} -d @{time} "$@"\n')
-            clock.chmod(0o755)
+        for seconds, serial in (1700000000, 1700000000), (1700000000, 1700000001), (1600000000, 1700000002), (1750000000, 1750000000):
+            self.set_clock(seconds)
             self.run_script("node1", "node2")
-            self.assertIn(f"serial {serial}\n", (self.unpack("node1") / "manifest").read_text())
+            self.assertEqual(self.read_manifest()["serial"], [serial])
+
+    def test_two_copies_that_reach_the_same_serial_have_different_nonces(self):
+        self.set_clock(1700000000)
+        self.run_script("node1", "node2")
+        first = self.read_manifest()
+        manifests = []
+        for self.folder in self.folder, shutil.copytree(self.folder, self.work / "copy"):
+            self.run_script()
+            manifests.append(self.read_manifest())
+            self.assertEqual(self.read_manifest("node2"), manifests[-1] | {"id": [2]})
+            self.assertEqual(manifests[-1]["earlier"], first["nonce"] + first["serial"])
+        self.assertEqual(manifests[0]["serial"], manifests[1]["serial"])
+        self.assertNotEqual(manifests[0]["nonce"], manifests[1]["nonce"])
+
+    @unittest.skipUnless(manual.has_commit(manual.FIRST_WITH_BUNDLES), "the clone lacks the release 1.1.0")
+    def test_the_script_of_1_1_0_and_this_one_take_turns_in_a_folder(self):
+        released = self.work / "released"
+        released.write_bytes(subprocess.check_output(["git", "show", f"{manual.FIRST_WITH_BUNDLES}:server/package/raftd-bundle"], cwd=ROOT))
+        history = []
+        for self.script, step in (released, 1), (SCRIPT, 2), (released, 3), (SCRIPT, 1):
+            self.assertIn(f"Step {step} of 3", self.run_script("node1", "node2", "--next-authority"))
+            manifest = self.read_manifest()
+            self.assertEqual(manifest.get("earlier", []), sorted(history))
+            self.assertGreater(manifest["serial"][0], max(history, default=0))
+            history += manifest["serial"] + manifest.get("nonce", [])
 
     def test_the_list_of_serials_survives_a_merge_and_the_loss_of_its_last_line_end(self):
         self.run_script("node1", "node2")
         (self.folder / "serial").write_bytes(b"<<<<<<< HEAD\r\n9000000002\r\n=======\r\n9000000001\r\n>>>>>>> 1234567\r\n9000000000")
         self.run_script()
-        self.assertEqual(self.read("serial"), "9000000000\n9000000001\n9000000002\n9000000003\n")
+        self.assertRegex(self.read("serial"), r"^9000000000\n9000000001\n9000000002\n\d{9}\n9000000003\n$")
 
     def test_secrets_that_were_copied_with_a_loose_mode_become_private(self):
         self.run_script(*HOSTS)
@@ -139,18 +193,29 @@ class BundleTest(unittest.TestCase):
         for name in "ca.key", "ca.pem", "tokens", "options":
             (self.folder / name).rename(self.work / name)
             self.assert_rejects(1, f"{name} is missing", *HOSTS)
+            if name != "options":
+                self.assert_rejects(1, "The folder of secrets is lost")
             (self.work / name).rename(self.folder / name)
         (self.folder / "ca.key").write_bytes((self.unpack("node1") / "node.key").read_bytes())
-        self.assert_rejects(1, "openssl ca failed")
+        self.assert_rejects(1, "ca.key does not belong to ca.pem")
+        (self.folder / "ca.pem").write_text("<<<<<<< HEAD\n")
+        self.assert_rejects(1, "is not a certificate")
 
     def test_bad_arguments_change_nothing(self):
         self.assert_rejects(2, "has no list of nodes")
         self.assert_rejects(2, "at least two hosts", "node1")
         self.assert_rejects(2, "is not a host", "node1,node2,node3")
         self.run_script(*HOSTS)
-        for host in "https://node4", "ops@node4", "../node4", "node 4", "10.0.0.256", "node4\nnode5", "$(id)", "":
-            self.assert_rejects(2, "is not a host", host)
-        self.assert_rejects(2, "no port from 1 to 65535", "node4:65536")
+        for host, cause in {"https://node4": "the scheme", "https://node4:8001": "the scheme", "ops@node4": "the user", "node4.": "final dot",
+                            "../node4": "only ASCII", "node4\nnode5": "only ASCII", "$(id)": "only ASCII", "node 4": "of its own", "": "is empty",
+                            "10.0.0.256": "0 to 255", "node4-": "no hyphen", "1:2:3": "IPv6", "fe80::1%eth0": "no zone",
+                            "node4:65536": "no port from 1 to 65535", "node4:http": "no port from 1 to 65535"}.items():
+            self.assert_rejects(2, cause, host)
+        self.assert_rejects(2, "the list would have 0", "1=", "2=", "3=")
+        self.assert_rejects(2, "into the file options", "RAFTD_MACHINE=etcd")
+        self.assert_rejects(2, "Leave out the port", "--name", "balancer:443")
+        self.assert_rejects(2, "is not a step", "--next-authority=4")
+        self.assert_rejects(2, "only one step", "--next-authority=1", "--next-authority=2")
         self.assert_rejects(2, "is not a node ID", "x=node4")
         self.assert_rejects(2, "node2 is node 2 already", "3=node2")
         self.assert_rejects(2, "at most 31", *(f"host{number}" for number in range(29)))
@@ -167,6 +232,14 @@ class BundleTest(unittest.TestCase):
             self.assert_rejects(1, f"must not set RAFTD_{name}")
         (self.folder / "options").write_text("# A comment\nexport RAFTD_MACHINE=etcd\n")
         self.assert_rejects(1, "line 2 of the file options")
+
+    def test_each_option_of_raftd_is_recognized_without_its_prefix(self):
+        self.run_script(*HOSTS)
+        options = set(re.findall(r"^  --([a-z0-9-]+)", run_raftd("--help").stdout, re.MULTILINE)) - {"help", "version"}
+        names = sorted(option.upper().replace("-", "_") for option in options)
+        self.assertIn("MACHINE", names)
+        (self.folder / "options").write_text("".join(f"{name}=1\n" for name in names))
+        self.assertEqual(re.findall(r"Its option is RAFTD_(\w+)", self.attempt().stderr), names, "see further_options in raftd-bundle")
 
     def test_edited_files_work_however_they_were_saved(self):
         self.run_script(*HOSTS)
@@ -191,6 +264,60 @@ class BundleTest(unittest.TestCase):
         trusts = [[subprocess.run(["openssl", "verify", "-CAfile", truster / "trusted.pem", signed / "node.pem"], capture_output=True,
                                   check=False).returncode == 0 for signed in steps] for truster in steps]
         self.assertEqual(trusts, [[True, True, False, False], [True] * 4, [True] * 4, [False, False, True, True]])
+
+    def read_authorities(self):
+        return {name: content for name, content in self.read_folder().items() if name.endswith((".key", ".pem"))}
+
+    def test_a_numbered_step_is_repeated_and_no_step_is_skipped(self):
+        self.run_script(*HOSTS)
+        for step in 1, 2, 3:
+            self.assert_rejects(2, f"The next one is: raftd-bundle --next-authority={step}", f"--next-authority={step % 3 + 1}")
+            before = self.read_authorities()
+            output = self.run_script(f"--next-authority={step}")
+            self.assertEqual("only when it starts" in output, step != 2)
+            after = self.read_authorities()
+            self.assertNotEqual(after, before)
+            self.assertIn(f"Step {step} of 3", self.run_script("--next-authority", str(step)))
+            self.assertEqual(self.read_authorities(), after)
+
+    def replace_invalid_authority(self, cause):
+        self.assert_rejects(1, f"the authority in ca.pem {cause}")
+        self.assert_rejects(1, "If the authority is not valid", "--next-authority=3")
+        self.assertEqual(self.attempt("--next-authority=1").stderr.count("do not install these bundles"), 1)
+        self.assertIn("state untrusted", self.verify())
+        self.run_script("--next-authority=2")
+        self.assertIn("state trusted", self.verify())
+
+    def test_an_authority_from_the_future_is_refused_and_replaced(self):
+        self.run_ahead(*HOSTS)
+        self.assertIn("is not valid yet", self.verify())
+        self.replace_invalid_authority("is not valid before")
+
+    def test_an_expired_authority_is_refused_and_replaced(self):
+        self.run_script(*HOSTS)
+        subprocess.run("openssl x509 -in ca.pem -signkey ca.key -days -1 -out ca.pem".split(), cwd=self.folder, check=True, capture_output=True)
+        self.replace_invalid_authority("expired at")
+
+    def test_the_authority_of_the_running_nodes_stays_trusted_after_a_step_2_into_the_future(self):
+        self.run_script(*HOSTS)
+        running = self.read("ca.pem")
+        self.run_ahead("--next-authority=1")
+        self.run_ahead("--next-authority=2")
+        self.replace_invalid_authority("is not valid before")
+        self.assertIn(running, self.read("trusted.pem"))
+
+    def test_a_next_authority_from_the_future_never_signs_and_blocks_no_revocation(self):
+        self.run_script(*HOSTS)
+        self.run_ahead("--next-authority=1")
+        done = self.attempt()
+        self.assertEqual(done.returncode, 0)
+        self.assertIn("state trusted", self.verify())
+        for option in "--next-authority", "--next-authority=2":
+            self.assert_rejects(1, "next.pem is not valid before", option)
+        way_out = done.stderr.partition("begin again: ")[2].replace("raftd-bundle", f"dash {SCRIPT}")
+        subprocess.run(way_out, shell=True, cwd=self.folder, check=True, capture_output=True)
+        self.run_script("--next-authority=2")
+        self.assertIn("state trusted", self.verify())
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ from harness import ROOT, wait_for
 
 OUTPUT_LINE = re.compile(r"# ([\[{\d\"].*|[a-z]\S*)$")
 BEFORE_BUNDLES = "243c962a"  # 1.0.0, the last release whose guides set machines up by hand. Its recipes must keep working.
+FIRST_WITH_BUNDLES = "bfa8963b"  # 1.1.0. Its folders, bundles and machines must keep working.
 
 
 def has_commit(commit):
