@@ -4,7 +4,7 @@ _raftd_node() {
     help=$("${COMP_WORDS[0]}" --help 2>/dev/null) || return
     if [[ $word == -* ]]; then
         mapfile -t COMPREPLY < <(compgen -W "$(sed -n 's/^  \(--[a-z-]*\).*/\1/p' <<<"$help")" -- "$word")
-    elif [[ " ${COMP_WORDS[*]:1:COMP_CWORD-1} " =~ \ (install|restore)\  ]]; then
+    elif [[ " ${COMP_WORDS[*]:1:COMP_CWORD-1} " =~ \ (install|verify|restore)\  ]]; then
         mapfile -t COMPREPLY < <(compgen -f -- "$word")
     elif [[ ! " ${COMP_WORDS[*]:1:COMP_CWORD-1}" =~ \ [a-z] ]]; then
         mapfile -t COMPREPLY < <(compgen -W "$(sed -n 's/^  raftd-node \([a-z]*\) .*/\1/p' <<<"$help")" -- "$word")

@@ -1,4 +1,4 @@
-# The commands that change which cluster the node is in: create, restore, join, recover and reset.
+# The commands that change which cluster the node is in: create, join, recover and reset.
 # shellcheck shell=bash
 
 # Silence is no proof that a node is empty, so each one must respond.
@@ -28,86 +28,39 @@ wait_for_cluster() {
 
 # -- create --
 
+# Asks if the nodes may be empty only because their volumes are not mounted.
+confirm_empty_cluster() {
+    local evidence directory=${environment[RAFTD_BACKUP_DIR]:-$backups}
+    if compgen -G "$directory/*.snapshot" >/dev/null; then
+        evidence="$directory has backups of an earlier cluster"
+    elif may_have_been_member; then
+        evidence="This machine may have been a member of a cluster"
+    else
+        return 0
+    fi
+    confirm "$evidence, but this creates an EMPTY one." \
+        "If a disk is not mounted, mount it. To start from a backup, run: raftd-node restore FILE"
+    require_others_waiting
+}
+
 # Only the first node creates the cluster, so that two commands cannot race. It starts alone, and the others join it.
 run_create() {
-    local ids directory
+    local ids
     load_installed_bundle
     ids=("${!addresses[@]}")
     ((own_id == ids[0])) || fail "only the first node creates the cluster" "Run this command on $(get_host "${ids[0]}")."
-    probe_own_node
+    probe_own_node_until_known
+    require_known_own_state
     if has_data; then
         is_unit_active || fail "this node has data already, and is stopped, so nothing was changed" \
             "To start it: systemctl start raftd. To give its data up: raftd-node reset"
         echo "This node has data already, so no cluster is created."
     else
         require_others_waiting
-        directory=${environment[RAFTD_BACKUP_DIR]:-$backups}
-        if compgen -G "$directory/*.snapshot" >/dev/null; then
-            confirm "$directory has backups of an earlier cluster, but this creates an EMPTY one." \
-                "If a disk is not mounted, mount it. To start from a backup, run: raftd-node restore FILE"
-            require_others_waiting
-        fi
+        confirm_empty_cluster
         try_start_once RAFTD_JOIN= || fail_start
     fi
     wait_for_cluster
-}
-
-# -- restore --
-
-describe_backup_copy() {
-    echo "Copying the backup: $(du -h "$restore_copy.new" | cut -f 1)"
-}
-
-# Copies the input to $restore_copy.new, because the unit hides /root, /home and /tmp from the node.
-copy_backup() {
-    temporary_files+=("$restore_copy.new")
-    install -o raftd -m 400 /dev/null "$restore_copy.new"
-    run_with_progress describe_backup_copy dd of="$restore_copy.new" bs=1M conv=fsync status=none <&3 ||
-        fail "the backup cannot be copied to ${restore_copy%/*}" "Free space there, and repeat this command."
-}
-
-# SQLite keeps changes beside a database file. The node checks for them, but it gets only a copy of the file.
-check_whole_file() {
-    local suffix
-    for suffix in -wal -journal; do
-        [[ $1 == - || ! -s $(realpath "$1")$suffix ]] || fail "$1 lacks the changes in $1$suffix, so nothing was changed" \
-            "Restore a copy from: sqlite3 ${1@Q} \"VACUUM INTO 'copy.db'\""
-    done
-}
-
-fail_restore_over_data() {
-    ! ${own[ready]} || fail "this node serves, so nothing was changed" \
-        "If you have lost the connection to an earlier restore, that has finished. Otherwise first run on each machine: raftd-node reset"
-    fail "this node has data, which may be newer than the backup, so nothing was changed" \
-        "After the loss of a majority, raftd-node recover keeps that data. To give it up, first run: raftd-node reset"
-}
-
-# The copy of the backup stays until all nodes vote. It tells an interrupted restore from other data.
-run_restore() {
-    local id list=
-    load_installed_bundle
-    open_input "$1"
-    check_whole_file "$1"
-    probe_own_node
-    if has_data; then
-        [[ -e $restore_copy && $(sha256sum <"$restore_copy") == "$(sha256sum <&3)" ]] || fail_restore_over_data
-        echo "Continuing the restore of this backup that began at $(date -u -r "$restore_copy" '+%F %T UTC')."
-        start_unit
-    else
-        copy_backup
-        require_others_waiting
-        mv --force "$restore_copy.new" "$restore_copy"
-        # With the whole list, the node rejects writes until all others have joined, also after a crash.
-        for id in "${!addresses[@]}"; do
-            list+=${list:+,}$id=$(get_url "$id")
-        done
-        if ! try_start_once RAFTD_JOIN= "RAFTD_CLUSTER=$list" "RAFTD_RESTORE=$restore_copy"; then
-            rm "$restore_copy"
-            fail "the backup was not restored" "Check the file with raftctl snapshot verify, and RAFTD_MACHINE in the options."
-        fi
-    fi
-    wait_for_cluster
-    rm "$restore_copy"
 }
 
 # -- join --

@@ -1,4 +1,4 @@
-# Copies the data directory, and moves it aside. The directory itself stays, since it may be a volume.
+# Inspects and copies the data directory, and moves it aside. The directory itself stays, since it may be a volume.
 # shellcheck shell=bash
 
 # Succeeds if the data directory is missing or empty. One that cannot be listed is not empty.
@@ -8,6 +8,21 @@ is_directory_empty() {
     grep -qxF "${data##*/}" <<<"$entries" || return 0
     entries=$(ls -A "$data/" 2>/dev/null) || return 1
     [[ -z $entries || $entries == lost+found ]]
+}
+
+# A node may join a cluster while no command runs, and cannot write to $etc. So the machine records the opposite: the
+# identity of the first data directory that its node has waited in. The file is empty until that node has started.
+record_first_identity() {
+    [[ ! -e $first_identity || -s $first_identity ]] || cat "$data/identity" >"$first_identity" || true
+}
+
+record_membership() {
+    rm -f "$first_identity"
+}
+
+# For a node without data: succeeds unless it still has its first directory, and so has never been in a cluster.
+may_have_been_member() {
+    [[ ! -s $first_identity || $(<"$first_identity") != "$(cat "$data/identity" 2>/dev/null)" ]]
 }
 
 describe_copy() {

@@ -78,9 +78,18 @@ get_installed_serial() {
 }
 
 # Succeeds if another copy of the folder of secrets wrote the installed bundle. The new one may then lack its changes.
+# Two copies can reach the same serial, but not the same nonce. The bundles of version 1.1.0 have no nonce.
 is_from_other_folder() {
-    local installed_serial
-    installed_serial=$(get_installed_serial) && ! grep -Eqx "(serial|earlier) $installed_serial" "$work/manifest"
+    local installed_serial number
+    installed_serial=$(get_installed_serial) || return 1
+    if [[ $installed_serial == "${manifest[serial]}" ]]; then
+        [[ $(<"$record/manifest") != "$(<"$work/manifest")" ]]
+        return
+    fi
+    for number in "$installed_serial" $(sed -n 's/^nonce //p' "$record/manifest"); do
+        grep -qxF "earlier $number" "$work/manifest" || return 0
+    done
+    return 1
 }
 
 # is_edited LISTER INSTALLED NEW: succeeds if the installed file has content that is neither the new bundle's, nor that of
@@ -105,6 +114,16 @@ check_clock() {
             "Check both clocks, run raftd-bundle again, and install the new bundle."
 }
 
+# The dry run does not verify the node's own certificate, but every other node will.
+check_certificate() {
+    read_facts raftd probe --certificate "$work/node.pem" --authorities "$work/trusted.pem"
+    [[ ${node[state]} == trusted ]] ||
+        fail "no node would accept the bundle's certificate, so nothing was changed: ${node[reason]}" \
+            "This machine's clock shows $(date -u '+%F %T UTC'). If that is right, check the clock of your own computer, and replace" \
+            'the authority with raftd-bundle as in docs/tls.md, "If the authority is not valid".'
+}
+
+if_folder_is_lost='If that folder is lost, see docs/rare-failures.md, "The folder of secrets is lost".'
 start_over="If this machine was set up by mistake, run: raftd-node reset && systemctl stop raftd && rm -r $etc $options"
 
 check_node_id() {
@@ -126,8 +145,8 @@ check_node_id() {
 check_authority() {
     [[ ! -e $etc/ca.pem || -n $(comm -12 <(list_authorities "$etc/ca.pem") <(list_authorities "$work/trusted.pem")) ]] ||
         fail "this bundle shares no authority with $etc/ca.pem" \
-            "Run raftd-bundle in the folder of this cluster's secrets. If this machine has missed a whole change of the authority," \
-            "move $etc/ca.pem away. $start_over"
+            "Run raftd-bundle in the folder of this cluster's secrets. $if_folder_is_lost" \
+            "If this machine has missed a whole change of the authority, move $etc/ca.pem away." "$start_over"
 }
 
 check_serial() {
@@ -135,7 +154,7 @@ check_serial() {
     installed_serial=$(get_installed_serial) || return 0
     [[ ${manifest[serial]} -ge $installed_serial ]] ||
         fail "this bundle is older than the installed one, and could bring back revoked tokens" \
-            "Run raftd-bundle in the current folder of secrets, and install the new bundle."
+            "Run raftd-bundle in the current folder of secrets, and install the new bundle. $if_folder_is_lost"
 }
 
 # A bundle must not undo a change that was made on the machine or in another folder, such as the revocation of a token.
@@ -248,6 +267,7 @@ commit_files() {
 # both count until the end, and the manifest comes first, which keeps the older bundle out.
 write_files() {
     install -d -m 755 "$etc" "$record"
+    [[ -e $etc/node.pem ]] || has_bundle || has_data || stage_file root 600 "$first_identity" </dev/null
     stage_file root 600 "$record/digests" < <(cat "$record/digests" 2>/dev/null || true; print_digests)
     stage_file root 644 "$record/manifest" <"$work/manifest"
     stage_file root 644 "$record/nodes" <"$work/nodes"
@@ -277,7 +297,11 @@ is_bundle_installed() {
 # update_member WAS_INSTALLED: a stopped node stays so, since its data may belong to a cluster that a recovery or a
 # restore has replaced.
 update_member() {
-    if ! is_unit_active; then
+    if ! is_unit_active && ! is_own_state_known; then
+        echo "Node $own_id has its bundle, but is stopped, and its state is unknown: ${own[reason]}"
+        echo "If its data is damaged, run: raftd-node join. Otherwise: systemctl enable --now raftd"
+        return
+    elif ! is_unit_active; then
         echo "Node $own_id has its bundle and its data, but is stopped. If the cluster was recovered or restored without it,"
         echo "run: raftd-node join. Otherwise: systemctl enable --now raftd"
         return
@@ -301,6 +325,7 @@ run_install() {
     load_environment "$options"
     probe_own_node
     check_clock
+    check_certificate
     check_node_id
     check_authority
     check_serial
@@ -324,6 +349,7 @@ run_install() {
         update_member $was_installed
     else
         restart_unit
+        record_first_identity
         echo "Node $own_id has its bundle, and no data. If it is new to a running cluster, it joins."
         echo "Otherwise it waits for raftd-node create, restore or join."
     fi

@@ -60,6 +60,33 @@ has_data() {
     ! is_own_state_known || [[ -n ${own[cluster]} ]]
 }
 
+# Probes this machine's node again while its state is unknown, as it is for a moment after a start or a new certificate.
+probe_own_node_until_known() {
+    local deadline=$((SECONDS + progress_interval_s))
+    probe_own_node
+    while ! is_own_state_known && is_unit_active && ((SECONDS <= deadline)); do
+        sleep 0.25
+        probe_own_node
+    done
+}
+
+require_known_own_state() {
+    local advice
+    ! is_own_state_known || return 0
+    case ${own[state]} in
+    untrusted) advice=$(advise_on_certificate) ;;
+    unauthorized) advice="Run raftd-bundle, and install the new bundle." ;;
+    unreadable) advice="Check systemctl status raftd, and the disk. To give its data up: raftd-node reset" ;;
+    *) advice="Check systemctl status raftd, and read journalctl -u raftd." ;;
+    esac
+    fail "the state of this node is unknown, so nothing was changed: ${own[reason]}" "$advice"
+}
+
+advise_on_certificate() {
+    echo "Check the clock of this machine ($(date -u '+%F %T UTC')). Then run raftd-bundle, and install the new bundles on all machines."
+    echo 'If that does not help, see docs/tls.md, "If the authority is not valid".'
+}
+
 # lists_id LIST ID
 lists_id() {
     [[ " $1" == *" $2 "* ]]
@@ -72,7 +99,7 @@ fail_probe() {
     case ${node[state]} in
     unresolved) advice="Add $host to the DNS or to /etc/hosts on all machines. If the name is wrong, run raftd-bundle $1=HOST, and install all bundles." ;;
     unreachable) advice="Install its bundle on $host, check systemctl status raftd there, and open TCP port $(get_port "$1") in its firewall." ;;
-    untrusted) advice="Check the clock of this machine ($(date -u '+%F %T UTC')). Then run raftd-bundle, and install the new bundles on all machines." ;;
+    untrusted) advice=$(advise_on_certificate) ;;
     unauthorized) advice="The machines have different tokens. Run raftd-bundle, and install the new bundles on all machines." ;;
     misplaced) advice="Check the address of $host, and which bundle it has." ;;
     *) advice="Check that $host has its bundle, and read journalctl -u raftd there." ;;

@@ -48,6 +48,7 @@ try_start_once() {
     printf '%s\n' "$@" >"$once"
     try_start restart || status=1
     rm "$once"
+    ((status != 0)) || record_membership
     return $status
 }
 
