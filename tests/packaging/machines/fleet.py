@@ -7,9 +7,11 @@ import json
 import os
 import pty
 import random
+import re
 import subprocess
 import unittest
 
+import manual
 from harness import wait_for
 
 HOSTS = ("node1", "node2", "node3")
@@ -96,6 +98,13 @@ class Machine(Computer):
     def lose_disk(self):
         """The node comes back with an empty directory."""
         self.run("systemctl stop raftd; rm -r /var/lib/raftd/*; systemctl start raftd")
+
+    def unmount_volume(self):
+        """The node comes back with another, empty directory, and without backups."""
+        self.run("systemctl stop raftd; mv /var/lib/raftd ~/volume; rm -f /var/lib/raftd-backups/*; systemctl start raftd")
+
+    def mount_volume(self):
+        self.run("systemctl stop raftd; rm -r /var/lib/raftd; mv ~/volume /var/lib/raftd; systemctl start raftd")
 
     def get_pid(self):
         return int(self.run("systemctl show raftd --property MainPID --value"))
@@ -184,6 +193,27 @@ class FleetTest(unittest.TestCase):
 
     def install(self, *hosts):
         return self.desk.run(f"for host in {' '.join(hosts)}; do ssh $host sudo raftd-node install - <$host.bundle; done")
+
+    def follow(self, page, heading, word="", computer=None):
+        """Runs the block of a guide's section that has the word. Returns its output."""
+        block = manual.find_block(manual.page(f"docs/{page}.md", heading), word)
+        return (computer or self.desk).run(block, reply="yes" if re.search("ssh -t|raftd-node recover", block) else None)
+
+    def list_pids(self):
+        return [self.machines[host].get_pid() for host in HOSTS]
+
+    def wait_for_certificates(self):
+        """Waits until each node presents the certificate of its bundle in the folder."""
+        for host in HOSTS:
+            serial = self.desk.run(f"tar -xOf {host}.bundle node.pem | openssl x509 -noout -serial")
+            self.wait_for_output(self.desk, f"openssl s_client {host}:8001 2>/dev/null | openssl x509 -noout -serial", serial)
+
+    def change_authority(self, step):
+        """Takes a step of the guide. Returns its output."""
+        block = manual.find_block(manual.page("docs/tls.md", "Rotate the certificate authority (CA)"), "")
+        output = self.desk.run(block.replace("=1", f"={step}"))
+        self.wait_for_certificates()
+        return output
 
     def prepare_machines(self):
         """Returns three machines that have their bundles, and wait."""

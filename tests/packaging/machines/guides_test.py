@@ -1,6 +1,5 @@
 """Follows the guides as printed, one after the other on the same cluster, while a client writes."""
 
-import re
 import unittest
 
 import manual
@@ -8,17 +7,10 @@ from fleet import HOSTS, FleetTest, Writer
 
 
 class GuidesTest(FleetTest):
-    def follow(self, page, heading, word="", computer=None):
-        block = manual.find_block(manual.page(f"docs/{page}.md", heading), word)
-        return (computer or self.desk).run(block, reply="yes" if re.search("ssh -t|raftd-node recover", block) else None)
-
     def check_output(self, page, heading, word, prelude=""):
         """Repeats a block until it prints what the page shows, because a change takes a moment to reach all nodes."""
         block = manual.find_block(manual.page(f"docs/{page}.md", heading), word)
         manual.wait_for_lines(lambda: self.desk.attempt(prelude + block).output.splitlines(), manual.list_shown_lines(block))
-
-    def list_pids(self):
-        return [self.machines[host].get_pid() for host in HOSTS]
 
     def set_up_cluster(self):
         self.add_machines(*HOSTS)
@@ -29,6 +21,7 @@ class GuidesTest(FleetTest):
         self.assertEqual(list(self.list_voters()), [1, 2, 3])
         self.assertEqual(self.follow("running", "Check the cluster's health", "curl").splitlines()[-1], "hello")
         self.assertEqual(self.machines["node3"].run("raftctl get greeting"), "hello")
+        self.assertIn("https://node3:8001", self.follow("running", "Check the cluster's health", "ssh"))
         self.wait_for_output(self.desk, "raftctl doctor", "node 1 leads")
         self.writer = Writer(self.desk)
 
@@ -59,11 +52,6 @@ class GuidesTest(FleetTest):
         self.wait_for_output(self.desk, "RAFTCTL_TOKEN_FILE=~/old.token raftctl members", "the token is unknown")
         self.assertEqual(self.machines["node2"].run("raftctl get greeting"), "hello")
 
-    def wait_for_certificates(self):
-        for host in HOSTS:
-            serial = self.desk.run(f"tar -xOf {host}.bundle node.pem | openssl x509 -noout -serial")
-            self.wait_for_output(self.desk, f"openssl s_client {host}:8001 2>/dev/null | openssl x509 -noout -serial", serial)
-
     def renew_certificates(self):
         self.follow("tls", "Renew or rotate certificates before they expire")
         self.wait_for_certificates()
@@ -71,9 +59,8 @@ class GuidesTest(FleetTest):
 
     def replace_authority(self):
         self.desk.run("cp ca.pem ~/old.pem")
-        for step in 1, 2, 3:
-            self.assertIn(f"Step {step} of 3", self.follow("tls", "Rotate the certificate authority (CA)"))
-            self.wait_for_certificates()
+        for step in 1, 1, 2, 3:  # A step is repeated after a failed ssh.
+            self.assertIn(f"Step {step} of 3", self.change_authority(step))
             self.assert_nothing_lost()
         self.assertEqual(self.desk.attempt("curl --cacert ~/old.pem https://node1:8001/readyz").status, 60)
         self.assertEqual(self.machines["node1"].read("/etc/raftd/ca.pem"), self.desk.read("ca.pem"))
@@ -135,6 +122,10 @@ class GuidesTest(FleetTest):
         self.desk.run("raftctl del greeting")
         block = manual.find_block(manual.page("docs/backup.md", "Restore a backup"), "raftd-node restore")
         self.assertLessEqual(len(block.splitlines()), 4)
+        pids = self.list_pids()
+        result = self.desk.attempt('rclone() { head -c -1 /tmp/raftd.snapshot >"$3"; }\n' + block, reply="yes")
+        self.assertIn("cannot restore the backup", result.output)
+        self.assertEqual((result.status, self.list_pids()), (1, pids))
         self.desk.run('rclone() { cp /tmp/raftd.snapshot "$3"; }\n' + block, reply="yes")
         self.assertEqual(self.desk.run("raftctl get greeting"), "hello")
         self.assertEqual(self.writer.find_lost() & in_backup, set())

@@ -77,7 +77,8 @@ class InstallTest(FleetTest):
             (self.make_bundle("node1", "echo owner secret-of-sixteen >>tokens; raftd-bundle"), "line 4.*would not start"),
             (self.make_bundle("node1", "echo RAFTD_AUDIT_LOG=/srv/audit/log >>options; raftd-bundle"), "Read-only.*would not start"),
             (self.make_bundle("node1", "faketime -f +1d raftd-bundle"), "was written at.*clock shows"),
-            (self.make_bundle("node1", "faketime -f -800d raftd-bundle"), "expired on"),
+            (self.make_bundle("node1", "rm *; faketime -f -800d raftd-bundle node1 node2"), "expired on"),
+            (replace_member(bundle, "trusted.pem", self.desk.read("~/copy/ca.pem")), "no node would accept.*not signed by"),
         ]
         for data, pattern in inputs:
             with self.subTest(pattern):
@@ -89,8 +90,9 @@ class InstallTest(FleetTest):
         self.assertRegex(node1.run("""mkfifo silence; raftd-node install - <>silence & command=$!
             until grep -qx $command /run/raftd-node.lock; do sleep 0.05; done
             advice=$(raftd-node reset 2>&1) || echo "$advice"; ${advice##*: }; ! wait $command"""), "another raftd-node")
-        for arguments in "", "instal", "install", "create node1", "join --force":
+        for arguments in "", "instal", "install", "create node1", "join --force", "verify":
             self.assertEqual(node1.attempt(f"raftd-node {arguments}").status, 2, arguments)
+        self.assertIn("Exit codes", node1.run("raftd-node join --force --help"))
 
         node1.run("mkdir -p /etc/systemd/system/raftd.service.d")
         node1.write("/etc/systemd/system/raftd.service.d/own.conf", b'[Service]\nEnvironment="PASSWORD=a $b `c` \\\\$d"\n')
@@ -122,7 +124,8 @@ class InstallTest(FleetTest):
         bundle = self.desk.read("node1.bundle")
         self.assert_refuses(node1, INSTALL, "older than the installed one", data=older)
         self.assert_refuses(node1, INSTALL, "is for node 2 on node2, but this machine is node 1", data=self.desk.read("node2.bundle"))
-        self.assert_refuses(node1, INSTALL, "shares no authority", data=self.make_bundle("node1", "rm *; raftd-bundle node1 node2 node3"))
+        self.assert_refuses(node1, INSTALL, "shares no authority.*folder of secrets is lost",
+                            data=self.make_bundle("node1", "rm *; raftd-bundle node1 node2 node3"))
         self.assert_refuses(node1, INSTALL, "would not start", data=self.make_bundle("node1", "echo RAFTD_MACHINE=etcd >>options; raftd-bundle"))
 
         for path, edit, pattern in [("/etc/raftd/tokens", "/ shop$/d", "tokens was changed by hand"),
@@ -153,8 +156,9 @@ class InstallTest(FleetTest):
         self.assert_nothing_lost()
 
     def test_expired_certificates_are_renewed_without_a_restart(self):
-        machines = self.create_cluster()
         lifetime_s = 730 * 86400
+        self.desk.run(f"mkdir raftd-secrets; cd raftd-secrets; faketime -f -{lifetime_s} raftd-bundle node1 node2 node3")
+        machines = self.create_cluster()
         expired = {host: self.make_bundle(host, f"faketime -f -{lifetime_s - 20} raftd-bundle") for host in HOSTS}
         expiry = time.time() + 20
         for host, machine in self.machines.items():
@@ -162,6 +166,7 @@ class InstallTest(FleetTest):
                         "systemctl restart raftd", data=expired[host])
         wait_for(lambda: time.time() > expiry and "expired" in self.desk.attempt("curl https://node1:8001 -K curlrc").output, "the expiry", 60)
         pids = [machine.get_pid() for machine in machines]
+        self.assert_refuses(machines[0], "raftd-node create", "is unknown.*has expired.*run raftd-bundle")
         self.make_bundles()
         self.install(*HOSTS)
         self.wait_for_health()

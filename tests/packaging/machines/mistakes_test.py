@@ -1,9 +1,10 @@
 """An operator's mistakes that span several commands or machines. None may lose data, make two clusters or revive a token."""
 
+import re
 import unittest
 
 import manual
-from fleet import HOSTS, FleetTest
+from fleet import HOSTS, FleetTest, Writer
 
 # bash runs this first. It evaluates $ACTION just before the first command that begins with $STEP.
 HOOK = b"""set -o functrace
@@ -19,6 +20,38 @@ class MistakesTest(FleetTest):
         machines[0].run("raftd-node create; raftctl put color blue")
         return machines
 
+    def wait_for_token(self, token, host, status):
+        command = f"curl --cacert trusted.pem -H 'Authorization: Bearer {token}' -w 'status %{{http_code}}' https://{host}:8001/v1/whoami"
+        self.wait_for_output(self.desk, command, f"status {status}")
+
+    def wait_for_doctor(self, problem, command):
+        """Returns the doctor's command that matches the pattern, once the doctor reports the problem."""
+        return re.search(command, self.wait_for_output(self.desk, "raftctl doctor", problem))[0]
+
+    def test_a_machine_that_has_missed_a_revocation_is_named_and_cured(self):
+        self.make_bundles("node1 node2 node3 --token write shop")
+        token = self.desk.run("awk '$3 == \"shop\" { print $2 }' tokens")
+        _, node2, _ = self.create_idle_cluster(*HOSTS)
+        node2.crash()
+        block = manual.find_block(manual.page("docs/tokens.md", "Revoke a token"), "raftd-bundle")
+        result = self.desk.attempt("sed -i '/ shop$/d' tokens; zsh -f -i 2>/dev/null", data=f'{block}echo "status $?"\n'.encode())
+        self.assertEqual(result.output.splitlines()[-2:], ["FAILED: node2", "status 1"])
+        for host in "node1", "node3":
+            self.wait_for_token(token, host, 401)
+
+        node2.boot()
+        self.wait_for_token(token, "node2", 200)
+        cure = self.wait_for_doctor("on node2 has an older bundle", r"ssh node2 .*\.bundle")
+        self.desk.run(cure)
+        self.wait_for_token(token, "node2", 401)
+        self.wait_for_output(self.desk, "raftctl doctor", "nothing wrong was found")
+
+        self.make_bundles("3=")
+        self.install("node1", "node2")
+        self.desk.run(self.wait_for_doctor("on node3 votes, but the newest bundle omits", r"raftd-bundle 3=\w+"))
+        self.follow("running", "Install the bundles")
+        self.wait_for_output(self.desk, "raftctl doctor", "nothing wrong was found")
+
     def test_an_outdated_copy_of_the_folder_brings_no_revoked_token_back(self):
         node1, = self.add_machines("node1")
         self.make_bundles()
@@ -31,6 +64,76 @@ class MistakesTest(FleetTest):
         for edit in "sed -i '/ shop$/d' tokens", "raftd-bundle --token read reports":
             self.desk.run(f"cd ~/copy; {edit}; raftd-bundle; ssh node1 sudo raftd-node install - <node1.bundle")
         self.assertEqual(node1.read("/etc/raftd/tokens"), self.desk.read("~/copy/tokens"))
+
+    def test_a_copy_that_reaches_the_same_serial_brings_no_revoked_token_back(self):
+        """After a run with a clock that was ahead, each run only adds one to the serial."""
+        node1, node4 = self.add_machines("node1", "node4")
+        self.make_bundles()
+        self.desk.run("faketime -f +9h raftd-bundle --token write shop; cp -a . ~/copy; sed -i '/ shop$/d' tokens; raftd-bundle")
+        self.install("node1")
+        add_node = manual.find_block(manual.page("docs/members.md", "Add a node to an existing cluster"), "raftd-bundle")
+        for _ in "the same serial", "the next one":
+            result = self.desk.attempt("cd ~/copy\n" + add_node.replace("node1 node2 node3", "node1"))
+            self.assertRegex(result.output, "(?s)tokens was changed from another copy.*FAILED: node1\n$")
+            self.assertFalse(node4.succeeds("ls /etc/raftd"))
+
+    def test_an_authority_from_the_future_is_replaced(self):
+        node1, _, _ = self.add_machines(*HOSTS)
+        self.desk.run("mkdir raftd-secrets; cd raftd-secrets; faketime -f +9h raftd-bundle node1 node2 node3")
+        self.assert_refuses(node1, "raftd-node install -", "was written at.*run raftd-bundle again", data=self.desk.read("node1.bundle"))
+        self.assertIn("If the authority is not valid", self.desk.attempt("raftd-bundle").output)
+        self.make_bundles("--next-authority=1")
+        self.assert_refuses(node1, "raftd-node install -", "not valid yet.*If the authority is not valid", data=self.desk.read("node1.bundle"))
+
+        self.follow("tls", "If the authority is not valid")
+        self.install(*HOSTS)
+        node1.run("raftd-node create")
+        self.change_authority(3)
+        self.wait_for_health()
+
+    def test_create_asks_on_each_machine_that_has_been_a_member(self):
+        """Node 1 has created the cluster. Node 2 has joined by itself, and becomes the first of a list."""
+        node1, node2, _ = machines = self.create_idle_cluster(*HOSTS)
+        for machine in machines:
+            machine.unmount_volume()
+        self.install(*HOSTS)
+        self.assert_refuses(node1, "raftd-node create", "may have been a member.*not mounted.*--yes")
+        self.make_bundles("1=")
+        self.install("node2", "node3")
+        self.assert_refuses(node2, "raftd-node create", "may have been a member.*not mounted.*--yes")
+        for machine in machines:
+            machine.mount_volume()
+        self.wait_for_output(self.desk, "raftctl get color", "blue")
+
+    def test_create_asks_if_the_volume_has_covered_the_first_directory(self):
+        node1, node2, node3 = self.prepare_machines()
+        node1.run("cp -a /var/lib/raftd covered; raftd-node create")
+        node1.run("systemctl stop raftd; rm -rf /var/lib/raftd /var/lib/raftd-backups/*; mv covered /var/lib/raftd")
+        for machine in node2, node3:
+            machine.run("systemctl stop raftd")
+        for machine in node2, node3:
+            machine.unmount_volume()
+        node1.run("systemctl start raftd")
+        self.assert_refuses(node1, "raftd-node create", "may have been a member")
+
+    def test_a_lost_folder_is_replaced_without_a_restart(self):
+        self.make_bundles("node1 node2 node3 --name balancer --token write shop")
+        self.desk.run("echo RAFTD_BACKUP_KEEP=3 >>options; faketime -f +9h raftd-bundle")
+        self.create_cluster()
+        pids, tokens, options = self.list_pids(), self.desk.read("tokens"), self.desk.read("options")
+        self.desk.run("mv ~/raftd-secrets ~/lost")
+        for word in "mkdir", "tee":
+            self.follow("rare-failures", "The folder of secrets is lost", word)
+        self.assert_refuses(self.machines["node1"], "raftd-node install -", "lacks: balancer", data=self.desk.read("node1.bundle"))
+        self.writer = Writer(self.desk)  # The first one has the settings of the lost folder.
+        self.make_bundles("--name balancer")
+        self.assertNotIn("restart", self.follow("running", "Install the bundles"))
+        self.wait_for_certificates()
+        self.change_authority(3)
+        self.assertEqual(self.desk.attempt("curl --cacert ~/lost/ca.pem https://node1:8001/readyz").status, 60)
+        self.wait_for_health()
+        self.assert_nothing_lost()
+        self.assertEqual((self.list_pids(), self.desk.read("tokens"), self.desk.read("options")), (pids, tokens, options))
 
     def assert_stays_out_after_reset(self, machine):
         output = machine.run("raftd-node reset --yes")

@@ -15,7 +15,7 @@ class StateMachinesTest(FleetTest):
         node1.run("raftd-node create")
         node1.run(write)
         node2.lose_disk()
-        node2.run("raftd-node join; raftctl snapshot save raftd.snapshot")
+        node2.run("raftd-node join; raftctl snapshot save raftd.snapshot; raftd-node verify raftd.snapshot")
         for machine in node1, node2, node3:
             machine.run("raftd-node reset --yes")
         node2.run("raftd-node restore raftd.snapshot")
@@ -42,7 +42,8 @@ class StateMachinesTest(FleetTest):
         self.prepare("sqlite")
         self.run_life_cycle("raftctl sql 'CREATE TABLE colors AS SELECT 42 AS id'", "raftctl sql 'SELECT id FROM colors'", "42")
         node1 = self.machines["node1"]
-        node1.run("raftctl snapshot export app.db; echo changes >app.db-wal")
+        node1.run("raftctl snapshot export app.db; raftd-node verify app.db; head -c 5000 app.db >cut.db; echo changes >app.db-wal")
+        self.assert_refuses(node1, "raftd-node verify cut.db", "cannot restore the backup")
         for machine in self.machines.values():
             machine.run("raftd-node reset --yes")
         self.assert_refuses(node1, "raftd-node restore app.db", "lacks the changes in app.db-wal.*sqlite3 'app.db' ")
@@ -107,12 +108,12 @@ class InputTest(FleetTest):
 
 
 class ByHandTest(FleetTest):
-    def follow(self, heading, *machines, edit=lambda block: block):
+    def follow_by_hand(self, heading, *machines, edit=lambda block: block):
         for machine in machines:
             machine.run(edit(manual.find_block(manual.page("docs/by-hand.md", heading), "")))
 
     def empty(self, *machines):
-        self.follow("Empty the data directory", *machines, edit=lambda block: block.rstrip() + " || true")
+        self.follow_by_hand("Empty the data directory", *machines, edit=lambda block: block.rstrip() + " || true")
 
     def test_the_reference(self):
         node1, node2, node3 = machines = self.add_machines(*HOSTS)
@@ -121,33 +122,33 @@ class ByHandTest(FleetTest):
             machine.run("mkdir /etc/raftd; cd /etc/raftd; tar -xf -; mv trusted.pem ca.pem; chown raftd *",
                         data=self.desk.read(f"node{number}.bundle"))
             first_line = f"id={number} host=node{number} other=node{number % 3 + 1}"
-            self.follow("Write the options", machine, edit=lambda block, line=first_line: line + block[block.index("\n"):])
+            self.follow_by_hand("Write the options", machine, edit=lambda block, line=first_line: line + block[block.index("\n"):])
         self.empty(*machines)
 
         # A space after a comma does not cut the list.
-        self.follow("Create the cluster", node1, edit=lambda block: block.replace(",", ", "))
+        self.follow_by_hand("Create the cluster", node1, edit=lambda block: block.replace(",", ", "))
         self.wait_for_output(self.desk, "raftctl --endpoints https://node1:8001 status", " waiting ")
-        self.follow("Create the cluster", node2, node3)
+        self.follow_by_hand("Create the cluster", node2, node3)
         self.wait_for_health()
         self.writer = Writer(self.desk)
 
         self.empty(node3)
-        self.follow("Add or replace a node", node3)
+        self.follow_by_hand("Add or replace a node", node3)
         self.wait_for_health()
         self.assert_nothing_lost()
 
         self.desk.run("raftctl put color blue; raftctl snapshot save raftd.snapshot; raftctl put color red")
         node1.write("raftd.snapshot", self.desk.read("raftd.snapshot"))
         self.empty(*machines)
-        self.follow("Create the cluster", node2, node3)
-        self.follow("Restore a backup", node1)
+        self.follow_by_hand("Create the cluster", node2, node3)
+        self.follow_by_hand("Restore a backup", node1)
         self.wait_for_health()
         self.assertEqual(self.desk.run("raftctl get color"), "blue")
 
         self.empty(node2, node3)
         node1.run("systemctl stop raftd")
-        self.follow("Recover a survivor", node1, edit=lambda block: block.replace("recover", "recover --yes"))
-        self.follow("Add or replace a node", node2, node3)
+        self.follow_by_hand("Recover a survivor", node1, edit=lambda block: block.replace("recover", "recover --yes"))
+        self.follow_by_hand("Add or replace a node", node2, node3)
         self.wait_for_health()
         self.assertEqual(self.desk.run("raftctl get color"), "blue")
 
