@@ -2,7 +2,7 @@
 # Selects backups by their names, which are those of --backup-dir: raftd-CLUSTER-INDEX-TIME.snapshot. Each function filters its input.
 
 select_backups() {
-    grep -E '^raftd-[0-9a-f]{8}-[0-9]{16}-[0-9]{8}T[0-9]{6}Z\.snapshot$' || true
+    grep -E '^raftd-[0-9a-f]{8}-[0-9]{16}-[0-9]{8}T[0-9]{6}Z\.snapshot$' || [ $? = 1 ] # 1: no line matches.
 }
 
 select_newest() {

@@ -13,6 +13,7 @@ remove_expired() {
     find . -maxdepth 1 -printf '%f\n' | select_expired | xargs -r rm --
 }
 
+require_tools raftctl curl awk date
 cd /backups || exit
 umask 027
 remove_expired # So that a lower backup.keep frees a full volume.
@@ -24,7 +25,7 @@ call --max-time 3000 --dump-header /tmp/headers --output "$partial" "$service_ur
     fail "No backup was taken: no node is ready, the volume is full, or the download has failed. $(grep -as -m 1 '^{"type"' "$partial")"
 [ "$(get_header raft-consistency)" = linearizable ] || fail "No backup was taken: the node has no leader, so it may lack writes."
 sync "$partial"
-raftctl snapshot verify "$partial" >/dev/null || fail "No backup was taken: the file is damaged."
+raftctl snapshot verify "$partial" >/dev/null || fail "No backup was taken: the file is damaged, or raftctl could not read it (status $?)."
 
 printf -v name 'raftd-%.8s-%016d-%s.snapshot' "$(get_header raft-cluster)" "$(get_header raft-index)" "$(date -u +%Y%m%dT%H%M%SZ)"
 mv "$partial" "$name"

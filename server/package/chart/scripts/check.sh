@@ -1,60 +1,125 @@
 #!/usr/bin/env bash
 # Runs before Helm changes anything. Refuses a change that would stop the cluster, and removes the members whose pods will be deleted.
-# It needs a leader only for that removal, so that it blocks no repair. Its arguments are the nodes' new options.
+# ../README.md has the rule for what it cannot find out. Its arguments are the nodes' new options.
 # shellcheck source=server/package/chart/scripts/common.sh
 . /etc/raftd/scripts/common.sh
+
+# Empty if no node is ready, or none can be reached.
+serving_scheme=
+members=
 
 refuse() { # CAUSE
     fail "Refused: $1."
 }
 
+skip() { # WHAT AND WHY
+    echo "Not checked: $1."
+}
+
+# One failure may be an election, or a pod that has just ended.
+retry() { # COMMAND...
+    "$@" || { sleep 2 && "$@"; } || { sleep 2 && "$@"; }
+}
+
 # The nodes may run with another scheme than the new values have. The request has no token, so it needs no authority.
-is_serving() {
-    curl --silent --fail --insecure --noproxy '*' --max-time 5 --output /dev/null "$(from_state scheme)://${service_url#*//}/readyz"
+find_serving_scheme() {
+    local scheme schemes
+    schemes=$(from_state scheme)
+    [ -n "$schemes" ] || [ "$CLUSTER_SCHEME" = http ] || schemes='https http'
+    for scheme in ${schemes:-http https}; do
+        if curl --silent --fail --insecure --noproxy '*' --max-time 5 --output /dev/null "$scheme://${service_url#*//}/readyz"; then
+            serving_scheme=$scheme
+            return
+        fi
+    done
+    return 1
 }
 
-check_settings() {
-    [ "$(from_state machine)" = "$(machine_kind)" ] ||
-        refuse "the cluster's state machine is $(from_state machine), and cannot change to $(machine_kind). Install another release"
-    [ "$(from_state scheme)" = "$CLUSTER_SCHEME" ] ||
-        refuse "the cluster uses $(from_state scheme), and TLS can be turned on or off only by a restore (docs/kubernetes.md#turn-tls-on-or-off)"
+read_members() {
+    members=$(get_members)
 }
 
-# Blocks neither a rollback nor the repair of a cluster that does not serve.
+check_scheme() {
+    local scheme
+    scheme=${serving_scheme:-$(from_state scheme)}
+    [ "$scheme" = "$CLUSTER_SCHEME" ] ||
+        refuse "the cluster uses $scheme, and TLS can be turned on or off only by a restore (docs/kubernetes.md#turn-tls-on-or-off)"
+}
+
+# Without a record, asks a node. It reports a name such as sqlite-2, which cannot be compared with the command of a program.
+check_machine() {
+    local machine status
+    machine=$(from_state machine)
+    if [ -z "$machine" ] && [ "$(machine_kind)" != own ] && status=$(get_json .machine "$service_url/v1/status"); then
+        machine=$(jq -r '.machine | sub("-[0-9]+$"; "")' <<<"$status")
+    fi
+    if [ -z "$machine" ]; then
+        skip "the state machine, because the chart's state does not record it"
+    elif [ "$machine" != "$(machine_kind)" ]; then
+        refuse "the cluster's state machine is $machine, and cannot change to $(machine_kind). Install another release"
+    fi
+}
+
 check_options() { # RAFTD_NAME=VALUE...
     local error
-    [ -n "${IS_UPGRADE:-}" ] && is_serving || return 0
-    error=$(bash /etc/raftd/scripts/dry-run.sh "$@") || return 0
-    [ -z "$error" ] || refuse "the nodes cannot start with these values, so nothing was changed. $error"
+    if [ -z "${IS_UPGRADE:-}" ]; then
+        skip "the options, because this is no upgrade"
+    elif [ -z "$serving_scheme" ]; then
+        skip "the options, because no node is ready, or none can be reached"
+    elif ! error=$(bash /etc/raftd/scripts/dry-run.sh "$@"); then
+        refuse "the dry run of these values has no result, so nothing was changed. If it was killed, raise jobs.resources.limits.memory"
+    elif [ -n "$error" ]; then
+        refuse "the nodes cannot start with these values, so nothing was changed. $error"
+    fi
 }
 
 shrink() {
-    local members response deadline=$((SECONDS + 60))
+    local highest response cause deadline=$((SECONDS + 60))
     while true; do
-        if members=$(get_members); then
-            (($(highest_id "$members") > REPLICAS)) || return 0
+        if retry read_members; then
+            highest=$(highest_id "$members")
+            ((highest > REPLICAS)) || return 0
             echo "removing the members above node $REPLICAS"
             response=$(remove_extra_members "$members") && return 0
             [[ $response != *'"code":"conflict"'* ]] || deadline=0
             cause=$(jq -r .detail <<<"$response" 2>/dev/null) || true
         else
-            (($(from_state members) > REPLICAS)) || return 0
-            cause="no leader responds that could remove the other members. First repair the cluster, with replicaCount=$(from_state members)"
+            highest=$(jq '.members // .founders // 0' <<<"$state")
+            if ((highest <= REPLICAS)); then
+                skip "whether the cluster has more members than the chart's state records. The request for them has failed: $members"
+                return
+            fi
+            cause="no leader responds that could remove the other members. First repair the cluster, with replicaCount=$highest"
+            [ -z "$serving_scheme" ] || cause="the cluster serves, but the request for its members has failed: $members"
         fi
         ((SECONDS < deadline)) || refuse "the cluster cannot shrink to replicaCount=$REPLICAS: ${cause:-the leader does not respond}"
         sleep 2
     done
 }
 
-[ ! -e /etc/raftd/client/state.json ] || state=$(</etc/raftd/client/state.json)
-if [ -z "$(from_state members)" ]; then
-    echo "no cluster has existed yet"
+check_restore() {
+    local highest
+    [ -z "$serving_scheme" ] || refuse "restore.id=$RESTORE_ID is new, but the cluster still serves. Clear restore.id and restore.from"
+    highest=$(from_state members)
+    [ "$RESTORE_FROM" = nothing ] || ((REPLICAS >= highest)) ||
+        refuse "the pods that would be deleted may have the newest data. Restore with replicaCount=$highest, and shrink afterwards"
+}
+
+require_hook_tools || refuse "the chart cannot run this image, so nothing was changed"
+if [ -e /etc/raftd/client/state.json ]; then
+    state=$(</etc/raftd/client/state.json)
+    validate_state
+fi
+recorded_members=$(from_state members)
+retry find_serving_scheme || true
+
+if [ -z "$recorded_members$serving_scheme" ]; then
+    echo "the chart's state records no cluster, and none serves"
 elif is_restore_requested; then
-    ! is_serving || refuse "restore.id=$RESTORE_ID is new, but the cluster still serves. Clear restore.id and restore.from"
-    [ "$RESTORE_FROM" = nothing ] || ((REPLICAS >= $(from_state members))) ||
-        refuse "the pods that would be deleted may have the newest data. Restore with replicaCount=$(from_state members), and shrink afterwards"
+    check_restore
 else
-    check_settings
+    check_scheme
+    check_machine
     check_options "$@"
     shrink
 fi

@@ -20,6 +20,31 @@ fail() { # CAUSE
     exit 1
 }
 
+# Fails, and names those that the image lacks. Call it first: in a condition, a missing program would look like a "no".
+require_tools() { # NAME...
+    local tool missing=
+    for tool; do
+        case $tool in
+        curl) curl --fail-with-body --version ;; # An older curl rejects that option.
+        jq | raftd | raftctl) "$tool" --version ;;
+        *) command -v "$tool" ;;
+        esac >/dev/null || missing+=" $tool"
+    done
+    [ -n "$missing" ] || return 0
+    echo "The image lacks, or cannot run:$missing. Use raftd's image, 1.0.0 or later, or one that is built on it." >&2
+    return 1
+}
+
+# No change can finish without these.
+require_hook_tools() {
+    require_tools raftd curl jq cat seq sleep tr
+}
+
+# Returns whether the text is JSON for which the filter is true. Without `input`, jq 1.6 would accept an empty text.
+is_json() { # FILTER TEXT
+    jq -en "input | $1" <<<"$2" >/dev/null 2>&1
+}
+
 pod_name() { # ID
     echo "$CLUSTER_NAME-$(($1 - 1))"
 }
@@ -63,6 +88,21 @@ call() { # CURL-ARGUMENT...
         --header @<(echo "Authorization: Bearer ${token:-$(read_admin_token)}") "$@"
 }
 
+# Prints the response or the error. Fails unless the filter is true for the response, which may be that of a proxy.
+get_json() { # FILTER CURL-ARGUMENT...
+    local response status=0
+    response=$(call "${@:2}" 2>&1) || status=$?
+    echo "$response"
+    ((status == 0)) && is_json "$1" "$response"
+}
+
+# Ends the script unless `state` has the members that ../README.md lists.
+validate_state() {
+    is_json 'all(.generation, .founders, .members // 0; type == "number") and all(.action, .restores[]; type == "string") and
+        (.members == null or all(.machine, .scheme; type == "string"))' "$state" ||
+        fail "state.json in the ConfigMap $CLUSTER_NAME-state is damaged. Correct it, or delete that ConfigMap, and upgrade without restore.id."
+}
+
 # Prints a member of the state, or nothing.
 from_state() { # KEY
     jq -r --arg key "$1" '.[$key] // empty' <<<"$state"
@@ -82,9 +122,9 @@ machine_kind() {
     esac
 }
 
-# Prints the members. Fails without a leader.
+# Prints the members, or the error. Fails without a leader.
 get_members() {
-    call "$service_url/v1/members" 2>/dev/null
+    get_json '.voters[0].id and .learners and .outgoing' "$service_url/v1/members"
 }
 
 highest_id() { # MEMBERS

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # dry-run.sh RAFTD_NAME=VALUE...: prints why a node cannot start with these options and those of the image, or nothing.
+# Fails if it cannot find that out.
 # It must accept all that works on the nodes, but has neither their volumes nor their Secrets. So it replaces what depends on those.
 set -euo pipefail
 
@@ -25,6 +26,13 @@ export RAFTD_AUDIT_LOG=${RAFTD_AUDIT_LOG:+-} RAFTD_BACKUP_DIR=${RAFTD_BACKUP_DIR
 status=0
 report=$(raftd --dry-run --machine hashmap --data-dir "$folder/data" --token-file "$folder/tokens" 2>&1) || status=$?
 # Status 2 is an invalid option. An error that begins with a variable is in its own value, and any other may be due to an unknown one.
-if [[ $status == 2 && $report != *"unknown option '--dry-run'"* && (-n $is_complete || $report == 'raftd: RAFTD_'*) ]]; then
-    echo "${report#raftd: }"
-fi
+case $status:$is_complete:$report in
+0:*) ;;
+2:*"unknown option '--dry-run'"*) echo "Not checked: the options, because this version of raftd has no dry run." >&2 ;;
+2:yes:* | '2::raftd: RAFTD_'*) echo "${report#raftd: }" ;;
+2:*) echo "Not checked: an error that may be due to a value which only the nodes know. $report" >&2 ;;
+*)
+    echo "raftd --dry-run has ended with status $status. $report" >&2
+    exit 1
+    ;;
+esac

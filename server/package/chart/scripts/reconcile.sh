@@ -8,6 +8,8 @@
 # shellcheck source=server/package/chart/scripts/restore.sh
 . /etc/raftd/scripts/restore.sh
 
+require_hook_tools || fail "No pod was replaced, but each that is deleted or evicted gets this image. Correct it now, or roll back."
+
 admin_token_file=/tmp/admin-token
 authority_file=/etc/raftd/tls/ca.crt
 mapfile -t ids < <(seq "$REPLICAS" -1 1)
@@ -44,11 +46,15 @@ make_token() {
 }
 
 load_tokens() {
-    local secret
+    local secret peer admin write read
     secret=$(get_object "$core/secrets/$TOKEN_SECRET")
     if [ -z "$secret" ] && [ -n "${CREATE_TOKENS:-}" ]; then
         echo "creating the Secret $TOKEN_SECRET"
-        apply_object secrets "$TOKEN_SECRET" "$(PEER=$(make_token) ADMIN=$(make_token) WRITE=$(make_token) READ=$(make_token) jq -n '{
+        peer=$(make_token) # Each in a command of its own, so that a failure ends the Job.
+        admin=$(make_token)
+        write=$(make_token)
+        read=$(make_token)
+        apply_object secrets "$TOKEN_SECRET" "$(PEER=$peer ADMIN=$admin WRITE=$write READ=$read jq -n '{
             kind: "Secret",
             data: {
                 tokens: "peer \(env.PEER)\nadmin \(env.ADMIN) operators\nwrite \(env.WRITE) applications\nread \(env.READ) monitoring\n",
@@ -79,7 +85,8 @@ load_state() {
     local object action=create
     object=$(get_object "$core/configmaps/$CLUSTER_NAME-state")
     if [ -n "$object" ]; then
-        state=$(jq '.data["state.json"] | fromjson' <<<"$object")
+        state=$(jq -r '.data["state.json"]' <<<"$object")
+        validate_state
     else
         [ -z "$RESTORE_ID" ] || action=
         update_state --arg action "$action" "{generation: 0, action: \$action, founders: $REPLICAS, restores: []}"
@@ -112,7 +119,11 @@ is_any_ready() {
 }
 
 get_status() { # ID
-    call "$(node_url "$1")/v1/status" 2>/dev/null
+    get_json '.id and .last_index and .last_term' "$(node_url "$1")/v1/status"
+}
+
+fail_if_token_is_rejected() { # RESPONSE
+    [[ $1 != *'"status":40'[13]* ]] || fail "The nodes do not accept admin-token of the Secret $TOKEN_SECRET as an admin's token."
 }
 
 # -- Steps --
@@ -274,8 +285,8 @@ replace_ready_pod() {
 
 finish() {
     local members
-    if ! members=$(call "$service_url/v1/members" 2>&1); then
-        [[ $members != *'"status":40'[13]* ]] || fail "The nodes do not accept admin-token of the Secret $TOKEN_SECRET as an admin's token."
+    if ! members=$(get_members); then
+        fail_if_token_is_rejected "$members"
         end_turn "waiting for a leader: $members"
     elif [ -n "$(from_state action)" ] || [ "$(jq -c '[.voters[].id] | sort' <<<"$members")" != "[$(seq -s , "$REPLICAS")]" ]; then
         end_turn "waiting for the members"

@@ -10,9 +10,11 @@ is_backup_served=
 # The Job must not stay, because it would restore at the cluster's next outage.
 fail_if_serving() {
     local members
-    members=$(get_members) || return 0
-    record_cluster "$members"
-    fail "Not restored: the cluster serves. Clear restore.id and restore.from."
+    if members=$(get_members); then
+        record_cluster "$members"
+        fail "Not restored: the cluster serves. Clear restore.id and restore.from."
+    fi
+    fail_if_token_is_rejected "$members" # The Service has a ready node, so that is no sign of a lost cluster.
 }
 
 # Sets `survivors` to the IDs of the nodes that have data, the newest log first. Ends the turn unless all nodes respond.
@@ -26,7 +28,8 @@ find_survivors() {
             return
         fi
     done
-    mapfile -t survivors < <(jq -s 'sort | reverse | .[][2]' <<<"$logs")
+    logs=$(jq -rs 'sort | reverse | map(.[2] | tostring) | join(" ")' <<<"$logs")
+    read -ra survivors <<<"$logs"
 }
 
 check_survivors() {
@@ -44,16 +47,17 @@ delete its claim and the pod."
 # Runs a node with the backup, from which the first pod downloads it. A pod cannot mount the backups, which may be in another zone.
 # It also proves that the state machine can load the file, before any pod is changed.
 serve_backup() {
-    local file=$RESTORE_FILE options node
+    local file=$RESTORE_FILE options node restore_token
     [ -n "$file" ] || file=$(find /backups -maxdepth 1 -printf '%f\n' | select_newest)
     [[ -n $file && -f /backups/$file ]] || fail "Not restored: there is no backup${file:+ $file}. The files are: $(ls /backups)"
     echo "loading $file"
     options=(--restore "/backups/$file" --data-dir /var/lib/raftd/data --listen "$(listen_address)" --advertise "$(node_url 1)")
     [ "$CLUSTER_SCHEME" = http ] || options+=(--tls-cert /etc/raftd/tls/tls.crt --tls-key /etc/raftd/tls/tls.key)
-    echo "admin $(derive_restore_token)" >/tmp/tokens
+    restore_token=$(derive_restore_token)
+    echo "admin $restore_token" >/tmp/tokens
     exec_raftd "${options[@]}" --token-file /tmp/tokens >/tmp/node.log 2>&1 &
     node=$!
-    until token=$(derive_restore_token) call --connect-to ::127.0.0.1: "$(node_url 1)/readyz" >/dev/null 2>&1; do
+    until token=$restore_token call --connect-to ::127.0.0.1: "$(node_url 1)/readyz" >/dev/null 2>&1; do
         kill -0 $node 2>/dev/null || fail "Not restored: $file cannot be loaded: $(tail /tmp/node.log)"
         sleep 1
     done

@@ -13,9 +13,13 @@ else
 fi
 
 upload() {
-    find /backups -maxdepth 1 | sed 's|.*/||' | select_backups | rclone copy --checksum --files-from - /backups "$remote"
+    # sh ignores a failure within a pipe, and rclone succeeds with an empty list.
+    names=$(ls /backups)
+    names=$(echo "$names" | select_backups)
+    echo "${names:?/backups has no backup to copy}" | rclone copy --checksum --files-from - /backups "$remote"
     names=$(rclone lsf "$remote")
-    for name in $(echo "$names" | select_expired); do
+    names=$(echo "$names" | select_expired)
+    for name in $names; do
         rclone deletefile "$remote/$name"
     done
     echo "$S3_PATH has:"

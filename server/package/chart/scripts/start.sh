@@ -11,6 +11,7 @@ id=$((${POD_NAME##*-} + 1))
 
 read_state() {
     state=$(</etc/raftd/state/state.json)
+    validate_state
 }
 
 wait_for_certificate() {
@@ -35,6 +36,7 @@ enter_generation() {
     local generation own=0
     generation=$(from_state generation)
     [ ! -s $volume/generation ] || own=$(<$volume/generation)
+    [[ $own =~ ^[0-9]*$ ]] || fail "$volume/generation is damaged. Replace this pod's volume, or copy that file from another pod."
     ((own < generation)) || return 0
     if [ "$(from_state survivor)" = $id ] && [ -d "$RAFTD_DATA_DIR" ]; then
         recover || return 0 # The node starts as it is, because the next restore waits until all pods respond.
@@ -67,6 +69,7 @@ list_founders() {
     done | paste -sd ,
 }
 
+require_tools jq seq
 [ "$CLUSTER_SCHEME" = http ] || wait_for_certificate
 read_state
 enter_generation

@@ -3,7 +3,8 @@
 # shellcheck source=server/package/chart/scripts/common.sh
 . /etc/raftd/scripts/common.sh
 
-report=$(call --max-time 30 "$service_url/v1/doctor") || fail "No node is ready. $report"
+require_tools curl jq
+report=$(get_json .findings --max-time 30 "$service_url/v1/doctor") || fail "No node is ready, or the request has failed. $report"
 jq -r '.findings[] | "\(.severity): \(.problem)"' <<<"$report"
 jq -e 'all(.findings[]; .severity != "problem")' <<<"$report" >/dev/null
 echo "The doctor finds no problem."
