@@ -7,7 +7,7 @@ import re
 import subprocess
 
 from kubectl import run, wait_until
-from release import BASE_VALUES, CHART, UNWRITABLE_PATH, ReleaseTest, extract_first_chart, is_helm_3, set_values
+from release import BASE_VALUES, CHART, UNWRITABLE_PATH, ReleaseTest, extract_chart, is_helm_3, set_values
 
 PODS = ["raftd-0", "raftd-1", "raftd-2"]
 
@@ -105,7 +105,7 @@ class UpgradeTest(ReleaseTest):
         self.assert_upgrade_stalls([UNWRITABLE_PATH], "waiting for raftd-2, which is down")
         # A rollback removes only what the newest revision has, and this one lacks the path.
         self.assert_fails(self.upgrade_arguments("env.RAFTD_HEARTBEAT=soon"), "nothing was changed")
-        self.follow_guide("--cascade=orphan")
+        self.follow_guide("--cascade=orphan\n")
         self.follow_guide("helm rollback")
         self.assertEqual(self.list_replaced(runs), ["raftd-2"])
 
@@ -130,7 +130,7 @@ class UpgradeTest(ReleaseTest):
         self.assertEqual(writer.find_lost(self.client()), [])
 
     def test_a_release_of_the_first_chart_is_upgraded_and_rolled_back(self):
-        self.install("env.RAFTD_AUDIT_LOG=/var/lib/raftd/$(POD_NAME).log", chart=extract_first_chart(self.directory))
+        self.install("env.RAFTD_AUDIT_LOG=/var/lib/raftd/$(POD_NAME).log", chart=extract_chart(self.directory))
         writer = self.start_writer(self.client())
         runs = self.list_runs()
         self.upgrade()

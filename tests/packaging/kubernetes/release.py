@@ -17,6 +17,7 @@ EVERYTHING = ["machine=etcd", "tls.certManager.issuerRef.name=authority", "backu
               "restore.id=1798969114", "restore.from=s3", "metrics.serviceMonitor.enabled=true", "metrics.prometheusRule.enabled=true",
               "env.RAFTD_AUDIT_LOG=-", "env.PASSWORD.valueFrom.secretKeyRef.name=shop", "podLabels.tier=1", "extraHosts={db.example.com}"]
 FIRST_RELEASE = "243c962a"  # 1.0.0
+PREVIOUS_RELEASE = "bfa8963b"  # 1.1.0
 # No node can start with it, but the dry run before an upgrade does not see that.
 UNWRITABLE_PATH = "env.RAFTD_AUDIT_LOG=/etc/audit.log"
 
@@ -34,9 +35,9 @@ def is_helm_3():
     return run("helm", "version", "--short").startswith("v3.")
 
 
-def extract_first_chart(directory):
-    """Returns the folder of the chart of 1.0.0. Skips the test in a clone without that commit."""
-    archive = subprocess.run(["git", "-C", ROOT, "archive", FIRST_RELEASE, "server/package/chart", "api/prometheus"],
+def extract_chart(directory, release=FIRST_RELEASE):
+    """Returns the folder of an earlier release's chart. Skips the test in a clone without that commit."""
+    archive = subprocess.run(["git", "-C", ROOT, "archive", release, "server/package/chart", "api/prometheus"],
                              capture_output=True, check=False)
     if archive.returncode != 0:
         raise unittest.SkipTest("needs the history of the repository")
@@ -56,12 +57,13 @@ class ReleaseTest(PodsTest):
         return self.helm("install", name, chart, "--wait", "--timeout", "10m", *set_values([*BASE_VALUES, *values]))
 
     def follow_guide(self, text, **variables):
-        """Runs the guide's only block of commands that contains the text."""
-        with open(os.path.join(ROOT, "docs", "kubernetes.md"), encoding="utf-8") as file:
-            [block] = [block for block in re.findall(r"```sh\n(.*?)```", file.read(), re.DOTALL) if text in block]
+        """Runs the guide's only block of commands that contains the text, or else its only such command in a table. Returns the output."""
+        guide = read("docs", "kubernetes.md")
+        blocks = [block for block in re.findall(r"```sh\n(.*?)```", guide, re.DOTALL) if text in block]
+        [block] = blocks or [command for command in re.findall(r"(?m)^\| `(.*?)` \|", guide) if text in command]
         functions = [f'{program}() {{ timeout 10m {program} --namespace {self.namespace} "$@"; }}' for program in ("helm", "kubectl")]
         assignments = [f"{name}={value}" for name, value in {"chart": CHART, **variables}.items()]
-        run("env", "-C", self.directory, *assignments, "bash", "-ec", "\n".join([*functions, block]))
+        return run("env", "-C", self.directory, *assignments, "bash", "-ec", "\n".join([*functions, block]))
 
     def upgrade_arguments(self, *values):
         return ["upgrade", "raftd", CHART, "--reuse-values", "--timeout", "10m", *set_values(values)]

@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 from kubectl import run
-from release import CHART, EVERYTHING, extract_first_chart, is_helm_3, read, set_values
+from release import CHART, EVERYTHING, extract_chart, is_helm_3, read, set_values
 
 # Python has no parser of YAML, so a second chart turns the objects into JSON.
 TO_JSON = """{{- $objects := list }}
@@ -175,7 +175,7 @@ class ValuesTest(unittest.TestCase):
 
     def test_an_upgrade_keeps_the_names_that_the_first_release_repeats(self):
         env = {"POD_NAME": {"valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}, "CLUSTER_NAME": "$(HELM_RELEASE)-raftd", "MANAGED_BY": "us"}
-        [installed] = [found for found in self.render({"env": env}, chart=extract_first_chart(self.directory)) if found["kind"] == "StatefulSet"]
+        [installed] = [found for found in self.render({"env": env}, chart=extract_chart(self.directory)) if found["kind"] == "StatefulSet"]
         installed["spec"]["template"]["spec"]["containers"] += [{"name": "bare"}, {"name": "sidecar", "env": [{"name": "CLUSTER_SCHEME"}]}]
         # `helm template` has no Kubernetes, so this copy of the chart looks the StatefulSet up in a file.
         chart = pathlib.Path(shutil.copytree(CHART, os.path.join(self.directory, "upgrade")))
@@ -205,7 +205,7 @@ class ValuesTest(unittest.TestCase):
                         container.pop("args", None)
             return {(found["kind"], found["metadata"]["name"]): found for found in objects if found["kind"] not in ("ConfigMap", "PrometheusRule")}
 
-        first = extract_first_chart(self.directory)
+        first = extract_chart(self.directory)
         reused = os.path.join(self.directory, "reused")  # --reuse-values replaces the new chart's defaults with the old ones.
         shutil.copytree(CHART, reused)
         shutil.copy(os.path.join(first, "values.yaml"), reused)
