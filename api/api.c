@@ -334,6 +334,7 @@ static void sample_troubles(struct api *api, const struct node_status *status) {
         .backups_failed = backups.failed,
         .backup_error = backups.error.text,
         .audit_failures = audit_failures(api->options.audit),
+        .is_token_file_invalid = tokens_is_file_invalid(api->options.tokens),
     };
     api->host.disk_writes(api->host.context, &sample.disk_writes);
     troubles_add_sample(&api->troubles, &sample);

@@ -31,6 +31,7 @@ static const struct rule {
     [TROUBLE_DISK_PAUSED] = {&finding_disk_paused, .kept_minutes = 2},
     [TROUBLE_MEMBER_BEHIND] = {&finding_member_behind, .for_minutes = 5},
     [TROUBLE_NOT_READY] = {&finding_not_ready, .for_minutes = 2},
+    [TROUBLE_TOKEN_FILE_INVALID] = {&finding_token_file_invalid, .for_minutes = 0},
 };
 
 const struct finding_kind *troubles_get_finding(enum trouble_kind kind) {
@@ -149,6 +150,9 @@ void troubles_add_sample(struct troubles *troubles, const struct troubles_sample
     check_lag(troubles, sample);
     record_condition(troubles, TROUBLE_NOT_READY, sample->now_ms, sample->why_not_ready[0] != '\0', "%s",
                      sample->why_not_ready);
+    /* Every client may see the status, so only the log has the reason. */
+    record_condition(troubles, TROUBLE_TOKEN_FILE_INVALID, sample->now_ms, sample->is_token_file_invalid,
+                     "the file is invalid or unreadable, and the node could not start with it");
     if (sample->now_ms >= troubles->next_minute_ms) {
         troubles->next_minute_ms = sample->now_ms + MINUTE_MS;
         check_free_space(troubles, sample);

@@ -17,6 +17,7 @@ enum trouble_kind {
     TROUBLE_DISK_PAUSED,
     TROUBLE_MEMBER_BEHIND,
     TROUBLE_NOT_READY,
+    TROUBLE_TOKEN_FILE_INVALID,
     TROUBLE_KINDS
 };
 
@@ -49,6 +50,7 @@ struct troubles_sample {
     uint64_t backups_failed;
     const char *backup_error; /* Empty unless the last attempt has failed. */
     uint64_t audit_failures;
+    bool is_token_file_invalid;
     struct histogram disk_writes;
 };
 

@@ -281,21 +281,33 @@ groups:
           summary: "{{ $labels.instance }}: its certificate expires within {{ $value | humanizeDuration }}"
           description: "With bundles, run raftd-bundle, and raftd-node install on each machine. Otherwise replace the file of --tls-cert; raftd reloads it automatically."
 
-      # Fires if a member has had other tokens than the rest for 10 minutes, and all had the same within the last 7 days. An older difference counts as intended.
+      # Fires if a node has been unable to load its token file for 5 minutes.
+      - alert: RaftdTokenFileInvalid
+        expr: raftd_token_file_invalid{job="raftd"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          findings: token_file_invalid
+          summary: "{{ $labels.instance }} cannot load its token file, so a revoked token may still work"
+          description: "Correct the error that its log names. Until then the node keeps its old tokens, and could not start again."
+
+      # The next three rules look back 3 minutes, because a new leader has these metrics only from its second scrape on.
+      # Fires if a member has had other tokens than the rest for 10 minutes. Without a bundle, the difference counts as intended unless all members were seen with the same tokens within the last 30 days.
       - alert: RaftdTokensDiffer
         expr: |
-          max by (job, member) (raftd_member_tokens_differ{job="raftd"}) == 1
-            and on (job) max by (job) (max_over_time(raftd_tokens_agree{job="raftd"}[7d])) == 1
+          max by (job, member) (last_over_time(raftd_member_tokens_differ{job="raftd", host!=""}[3m])) == 1
+            or max by (job, member) (last_over_time(raftd_member_tokens_differ{job="raftd"}[3m])) == 1
+              and on (job) max by (job) (max_over_time(raftd_tokens_agree{job="raftd"}[30d])) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           findings: tokens_differ
-          summary: "Node {{ $labels.member }} has other tokens than the rest, so a revoked one may still work"
-          description: "Give all nodes the same token file. With bundles, run raftd-bundle, and raftd-node install on each machine. A node logs why it cannot load its file."
+          summary: "Node {{ $labels.member }} has other tokens than the rest, so some nodes may accept a revoked one"
+          description: "Find out which token file is current, and give it to all nodes. With bundles, run raftd-bundle, and raftd-node install on each machine. A node logs why it cannot load its file."
 
       # Fires if a member has had an older bundle than another for 10 minutes.
       - alert: RaftdBundleOutdated
-        expr: max by (job, member, host) (raftd_member_bundle_outdated{job="raftd"}) == 1
+        expr: max by (job, member, host) (last_over_time(raftd_member_bundle_outdated{job="raftd"}[3m])) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -305,13 +317,13 @@ groups:
 
       # Fires if the newest bundle has omitted the machine of a member for 10 minutes.
       - alert: RaftdNotInBundle
-        expr: max by (job, member, host) (raftd_member_not_in_bundle{job="raftd"}) == 1
+        expr: max by (job, member, host) (last_over_time(raftd_member_not_in_bundle{job="raftd"}[3m])) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           findings: not_in_bundle
           summary: "Node {{ $labels.member }} is a member, but the newest bundle omits its machine"
-          description: "No change of the tokens reaches it. Finish its removal or its move, as `raftctl doctor` advises. To keep it, run `raftd-bundle {{ $labels.member }}={{ or $labels.host \"HOST\" }}` in the folder of secrets, and install all bundles."
+          description: "No change of the tokens reaches it. To retire it, run `raftctl members remove {{ $labels.member }}`. If it is to move or to stay, `raftctl doctor` has the line for raftd-bundle."
 
       # Fires if lines of the audit log were lost.
       - alert: RaftdAuditFails

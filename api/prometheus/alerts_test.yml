@@ -320,6 +320,16 @@ tests:
         eval_time: 11m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdCertificateExpires", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]
 
+  - name: "RaftdTokenFileInvalid: a typing mistake after 5 minutes"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_token_file_invalid{job="raftd", instance="a"}', values: '0x20 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdTokenFileInvalid", alertstate="firing"}', eval_time: 9m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdTokenFileInvalid", alertstate="firing"}'
+        eval_time: 11m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdTokenFileInvalid", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]
+
   - name: "RaftdTokensDiffer: a change misses node 2 after 5 minutes"
     interval: 15s
     input_series:
@@ -339,6 +349,17 @@ tests:
       - {series: 'raftd_member_tokens_differ{job="raftd", instance="a", member="2"}', values: '1x80'}
     promql_expr_test:
       - {expr: 'ALERTS{alertname="RaftdTokensDiffer", alertstate="firing"}', eval_time: 17m, exp_samples: []}
+
+  - name: "RaftdTokensDiffer: with a bundle no difference is intended, and a new leader takes over after 8 minutes"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_member_tokens_differ{job="raftd", instance="a", member="2", host="db2"}', values: '1x32 stale'}
+      - {series: 'raftd_member_tokens_differ{job="raftd", instance="b", member="2", host="db2"}', values: '_x40 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdTokensDiffer", alertstate="firing"}', eval_time: 9m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdTokensDiffer", alertstate="firing"}'
+        eval_time: 11m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdTokensDiffer", alertstate="firing", job="raftd", member="2", severity="warning"}', value: 1}]
 
   - name: "RaftdBundleOutdated: a bundle misses node 2 after 5 minutes"
     interval: 15s

@@ -4,6 +4,7 @@
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/interrupt.h"
 #include "api/raftctl/progress.h"
+#include "server/common/bundle_record.h"
 #include "server/machine/registry.h"
 #include "storage/file.h"
 #include "storage/snapshot/snapshot_format.h"
@@ -244,7 +245,8 @@ int snapshot_run(struct ctl *ctl) {
     if (strcmp(action, "verify") == 0 || strcmp(action, "restore") == 0) {
         /* Released scripts verify backups under this name, so its exit code and standard output must not change. */
         if (strcmp(action, "restore") == 0 && !options->json) {
-            fputs("raftctl: warning: this restores nothing; it only verifies the file. Use raftd --restore FILE\n", stderr);
+            fprintf(stderr, "raftctl: warning: this restores nothing; it only verifies the file. Use %s FILE\n",
+                    bundle_record_exists() ? "raftd-node restore" : "raftd --restore");
         }
         return snapshot_verify(ctl, path);
     }

@@ -35,7 +35,8 @@ struct drift {
 /* Adds a member, and returns its settings for the caller to fill in. */
 struct settings *drift_add_member(struct drift_survey *survey, raft_node_id id, bool is_voter);
 
-/* Compares a member of the survey with the reference. That has the newest bundle, and among those the most common tokens. */
+/* Compares a member of the survey with the reference. That has the newest bundle, and among those the most common tokens.
+ */
 struct drift drift_compare(const struct drift_survey *survey, const struct drift_member *member);
 
 /* Returns the number of members that have reported the same tokens as this one, including itself. */

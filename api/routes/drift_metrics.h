@@ -1,8 +1,8 @@
 /* The leader's metrics of configuration drift (drift.h).
  *
- * Prometheus cannot compare the members itself, because the digest of their tokens is a secret. So each scrape of the leader
- * starts a survey of the members, and the next scrape gets the result. A scrape thus never waits for another node, and a
- * cluster that is not scraped sends nothing. */
+ * Prometheus cannot compare the members itself, because the digest of their tokens is a secret. So each scrape of the
+ * leader starts a survey of the members, and the next scrape gets the result. A scrape thus never waits for another node,
+ * and a cluster that is not scraped sends nothing. */
 #ifndef RAFTD_API_DRIFT_METRICS_H
 #define RAFTD_API_DRIFT_METRICS_H
 

@@ -435,6 +435,12 @@ static void write_options(struct exposition *text, const struct api *api) {
         exposition_counter(text, "raftd_audit_failures_total", "Lines of the audit log that could not be written.",
                            audit_failures(api->options.audit));
     }
+    if (api->options.tokens != NULL) {
+        /* Only with tokens. */
+        exposition_gauge(text, "raftd_token_file_invalid",
+                         "1 while the node cannot load its token file, and keeps its old tokens.",
+                         tokens_is_file_invalid(api->options.tokens) ? 1 : 0);
+    }
     int64_t expiry_s = api_certificate_expiry_s(api);
     if (expiry_s != 0) {
         /* Only with TLS. */

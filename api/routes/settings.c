@@ -21,7 +21,8 @@ void settings_read(const struct api *api, struct settings *out_settings) {
     }
     struct service service;
     int64_t installed_s;
-    if (service_detect_bundle(&service) && bundle_record_read(BUNDLE_RECORD_DIRECTORY, &out_settings->bundle, &installed_s)) {
+    if (service_detect_bundle(&service) &&
+        bundle_record_read(BUNDLE_RECORD_DIRECTORY, &out_settings->bundle, &installed_s)) {
         /* A clock that was set back must not make the installation look recent for long. */
         const int64_t age_s = llabs((int64_t)(now_us(CLOCK_REALTIME) / 1000000) - installed_s);
         out_settings->changed_ago_ms = MIN(out_settings->changed_ago_ms, (uint64_t)age_s * 1000);
@@ -94,7 +95,8 @@ static bool parse_bundle(struct json_span bundle, struct bundle_record *out_reco
         uint64_t id;
         char host[BUNDLE_HOST_SIZE];
         if (!json_member_uint64(node, "id", RAFT_NUMBER_MAX, &id) ||
-            json_member_text(node, "host", host, sizeof host) >= sizeof host || !bundle_record_add_node(out_record, id, host)) {
+            json_member_text(node, "host", host, sizeof host) >= sizeof host ||
+            !bundle_record_add_node(out_record, id, host)) {
             return false;
         }
     }

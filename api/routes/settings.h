@@ -1,5 +1,5 @@
-/* GET /raft/v1/settings: the settings that an operator must change on every machine, namely the tokens and the bundle. Nodes
- * fetch them from each other to detect drift (drift.h).
+/* GET /raft/v1/settings: the settings that an operator must change on every machine, namely the tokens and the bundle.
+ * Nodes fetch them from each other to detect drift (drift.h).
  *
  * They are not part of the status, because that is passed on to clients, and the digest of the tokens is a secret. */
 #ifndef RAFTD_API_SETTINGS_H

@@ -14,7 +14,7 @@ FAMILY = rf'^ +(\w+)\(\s*text,\s+"((?:raftd|process|etcd|grpc)_\w+)",\s+(?:"(\w+
 # A family goes into the first table whose pattern matches the start of its name.
 GROUPS = {
     "etcd": r"etcd_|grpc_",
-    "process": r"process_|raftd_(build|uptime|audit|tls)_",
+    "process": r"process_|raftd_(build|uptime|audit|tls|token)_",
     "peers": r"raftd_(peer|member|tokens)_",
     "storage": r"raftd_(disk|storage|snapshots?|backups?)_",
     "state": r"raftd_(state_|divergence_|apply_|work_|sessions|idempotency_)",

@@ -20,6 +20,7 @@ struct tokens {
     struct prefixes **lists;
     size_t list_count;
     size_t list_capacity;
+    bool is_file_invalid; /* The last reload has failed. */
     uint64_t generation;
     uint64_t last_id;
     bool optional;
@@ -117,6 +118,7 @@ enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *d
     struct tokens_message message;
     bool ok = read_tokens(&lines, &files, tokens->path, &message);
     file_watch_clear(&files);
+    tokens->is_file_invalid = !ok;
     if (!ok) {
         diagnostics_write(diagnostics, DIAGNOSTICS_ERROR, "tokens", "%s; this node keeps its old tokens", message.text);
         token_lines_clear(&lines);
@@ -132,6 +134,10 @@ enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *d
 
 uint64_t tokens_generation(const struct tokens *tokens) {
     return tokens->generation;
+}
+
+bool tokens_is_file_invalid(const struct tokens *tokens) {
+    return tokens != NULL && tokens->is_file_invalid;
 }
 
 const struct tokens_digest *tokens_get_digest(const struct tokens *tokens) {

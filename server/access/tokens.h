@@ -74,6 +74,9 @@ enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *d
 /* Returns how often the file was reloaded. */
 uint64_t tokens_generation(const struct tokens *tokens);
 
+/* Returns true if the last reload has failed, so that older tokens are in effect. Accepts NULL. */
+bool tokens_is_file_invalid(const struct tokens *tokens);
+
 /* Returns the digest of the tokens in effect. Borrowed until the next refresh. */
 const struct tokens_digest *tokens_get_digest(const struct tokens *tokens);
 

@@ -150,6 +150,8 @@ static const struct finding_kind finding_divergence_alarm = {"divergence_alarm",
 static const struct finding_kind finding_certificate_expires = {"certificate_expires", CHECKUP_WARNING};
 /* A member has other tokens than the rest. With bundles, a warning five minutes after the last change. */
 static const struct finding_kind finding_tokens_differ = {"tokens_differ", CHECKUP_HINT};
+/* A node cannot load its changed [token file](access.md#the-token-file), and keeps its old tokens. */
+static const struct finding_kind finding_token_file_invalid = {"token_file_invalid", CHECKUP_HINT};
 /* A machine has missed a [bundle](running.md#install-the-bundles). A warning five minutes after the last change. */
 static const struct finding_kind finding_bundle_outdated = {"bundle_outdated", CHECKUP_HINT};
 /* The newest bundle omits the machine of a member. A warning five minutes after the last change. */

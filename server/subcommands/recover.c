@@ -8,6 +8,7 @@
 #include "server/base/buffer.h"
 #include "server/base/fail.h"
 #include "server/base/shell_word.h"
+#include "server/common/bundle_record.h"
 #include "storage/snapshot/snapshot_directory.h"
 
 #include <errno.h>
@@ -46,9 +47,11 @@ static bool judge(const struct inspect_report *report, struct storage_message *o
         return fail(out_message, "this node has never been in a cluster that was formed: there is nothing to recover");
     }
     if (self == NULL) {
-        return fail(out_message, "its log says that this node was removed from the cluster. If its data is the last copy: "
-                                 "start it, curl -X POST URL/v1/snapshot, stop it, copy the newest file out of its "
-                                 "snapshots/, and start an empty node with --restore FILE");
+        return fail(out_message,
+                    "its log says that this node was removed from the cluster. If its data is the last copy: "
+                    "start it, curl -X POST URL/v1/snapshot, stop it, copy the newest file out of its "
+                    "snapshots/, and %s",
+                    bundle_record_exists() ? "give it to raftd-node restore" : "start an empty node with --restore FILE");
     }
     if (count_voters(&report->members) == 1 && (self->voter || self->outgoing)) {
         return fail(out_message, "this node is the only voter of its cluster already: start it");

@@ -80,9 +80,10 @@ class DoctorWithBundle(ClusterTest):
         backup.write_bytes(node.ask("GET", "/v1/snapshot").body)
         self.assertIn("--restore", self.run_on_machine(RAFTCTL, "snapshot", "verify", backup))
         self.machine.install_bundle()
-        output = self.run_on_machine(RAFTCTL, "snapshot", "verify", backup)
-        self.assertIn(f"raftd-node restore {backup}", output)
-        self.assertNotRegex(output, MANUAL)
+        for action in ("verify", "restore"):
+            output = self.run_on_machine(RAFTCTL, "snapshot", action, backup)
+            self.assertIn(f"raftd-node restore {backup}", output)
+            self.assertNotRegex(output, MANUAL)
 
     def test_an_expired_certificate_is_renewed_with_raftd_bundle(self):
         cluster = self.cluster(0)

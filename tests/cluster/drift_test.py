@@ -67,6 +67,17 @@ class Tokens(DriftTest):
         self.expect_metrics(cluster, "tokens_agree")
         self.assertNotIn(("tokens_differ", 2), diagnose(first))
 
+    def test_a_revocation_that_no_node_can_load_is_reported(self):
+        cluster = self.create_cluster(count=1).start()
+        node, = cluster.nodes
+        put_tokens(node.token_file, AFTER_REVOCATION + f"wirte {SHOP[::-1]} search\n")
+        found = wait_for(lambda: diagnose(node).get(("token_file_invalid", 1)), "the doctor reports the file")
+        self.assertEqual(found["severity"], "hint")
+        self.assertIn(b"\nraftd_token_file_invalid 1\n", node.ask("GET", "/metrics").body)
+        put_tokens(node.token_file, AFTER_REVOCATION)
+        wait_for(lambda: ("token_file_invalid", 1) not in diagnose(node), "the finding ends")
+        self.assertIn(b"\nraftd_token_file_invalid 0\n", node.ask("GET", "/metrics").body)
+
     def test_no_client_sees_a_digest(self):
         cluster = self.create_cluster(extra=["--tokens-optional"])
         put_tokens(cluster.nodes[2].token_file, AFTER_REVOCATION)

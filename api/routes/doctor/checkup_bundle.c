@@ -356,6 +356,7 @@ static const struct adviser {
     {&finding_refused, advise_rejection},
     {&finding_certificate_expires, advise_renewal},
     {&finding_tokens_differ, advise_same_tokens},
+    {&finding_token_file_invalid, advise_token_change},
     {&finding_short_token, advise_token_change},
     {&finding_token_like_operation, advise_token_change},
     {&finding_token_misplaced, advise_token_change},

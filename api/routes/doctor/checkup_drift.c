@@ -4,7 +4,9 @@
  * becomes a warning once the change has had time to reach all machines. */
 #include "api/routes/doctor/checkup.h"
 
+#include "server/base/shell_word.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -25,12 +27,12 @@ static struct checkup_finding *report_tokens(const struct checkup *checkup, cons
                                              const struct drift *drift, struct checkup_findings *findings) {
     const struct members_label other = checkup_label(checkup, drift->reference->id);
     struct checkup_finding *found = checkup_add(findings, &finding_tokens_differ, member->id);
-    checkup_say(found->problem, "node %s has other tokens than node %s, " REVOKED_TOKEN_WORKS,
+    checkup_say(found->problem, "node %s has other tokens than node %s, so one of them may accept a revoked token",
                 checkup_label(checkup, member->id).text, other.text);
     checkup_say(found->evidence,
                 "it has loaded %zu tokens and certificate names, and node %s %zu; their roles count, but not their order",
                 member->settings.tokens.count, other.text, drift->reference->settings.tokens.count);
-    checkup_advise_text(found, "unless that is intended, give all nodes the same file for %s",
+    checkup_advise_text(found, "unless that is intended, find out whose %s is current, and give it to all nodes",
                         checkup_name_flag(checkup, "token-file").text);
     checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_LOG),
                      "if they have it, read why a node has not loaded it");
@@ -62,9 +64,21 @@ static struct checkup_finding *report_outdated_bundle(const struct checkup *chec
 
 /* Advises on a node that the newest bundle lists on another host. */
 static void advise_move(const char *old_host, const char *new_host, struct checkup_finding *found) {
-    checkup_add_step(found, STEP_CONDITIONAL, format_installation(new_host), "if it moves to %s, " CHECKUP_IN_FOLDER, new_host);
-    checkup_remark(found, "on the same machine, then restart raftd; otherwise disable raftd on %s, and run raftd-node join on %s",
+    checkup_add_step(found, STEP_CONDITIONAL, format_installation(new_host), "if it moves to %s, " CHECKUP_IN_FOLDER,
+                     new_host);
+    checkup_remark(found,
+                   "on the same machine, then restart raftd; otherwise disable raftd on %s, and run raftd-node join on %s",
                    old_host, new_host);
+}
+
+/* Returns the command that lists a member in the bundles at its present address. */
+static struct service_command format_listing(const struct checkup_node *node) {
+    const struct url_part authority = url_split_string(node->url).authority;
+    char argument[MEMBERS_URL_SIZE + 32];
+    char word[SHELL_WORD_SIZE(sizeof argument)];
+    snprintf(argument, sizeof argument, "%" PRIu64 "=%.*s", node->id, (int)authority.size, authority.data);
+    shell_word(argument, word, sizeof word);
+    return checkup_format_command(SERVICE_RUNNABLE, "raftd-bundle %s", word);
 }
 
 static struct checkup_finding *report_omission(const struct checkup *checkup, const struct drift_member *member,
@@ -75,7 +89,8 @@ static struct checkup_finding *report_omission(const struct checkup *checkup, co
     checkup_say(found->problem, "node %s%s%s %s, but the newest bundle omits its machine; %s",
                 checkup_label(checkup, member->id).text, own_host != NULL ? " on " : "", own_host != NULL ? own_host : "",
                 member->is_voter ? "votes" : "is a member",
-                drift->has_other_tokens ? "it has other tokens, " REVOKED_TOKEN_WORKS : "no change of the tokens will reach it");
+                drift->has_other_tokens ? "it has other tokens, " REVOKED_TOKEN_WORKS
+                                        : "no change of the tokens will reach it");
     compare_serials(checkup, member, drift, found);
     if (listed_host != NULL) {
         advise_move(own_host, listed_host, found);
@@ -84,9 +99,7 @@ static struct checkup_finding *report_omission(const struct checkup *checkup, co
                          checkup_format_command(SERVICE_RUNNABLE, "raftctl members remove %" PRIu64, member->id),
                          "to retire it");
     }
-    checkup_add_step(found, STEP_CONDITIONAL,
-                     checkup_format_command(own_host != NULL ? SERVICE_RUNNABLE : SERVICE_TEMPLATE,
-                                            "raftd-bundle %" PRIu64 "=%s", member->id, own_host != NULL ? own_host : "HOST"),
+    checkup_add_step(found, STEP_CONDITIONAL, format_listing(checkup_find(checkup, member->id)),
                      "to keep its machine, " CHECKUP_IN_FOLDER);
     checkup_remark(found, "then install the bundles on all machines");
     return found;

@@ -36,6 +36,9 @@ static const struct wording {
                            .cure = "its log shows the progress; until then, use the other nodes",
                            .first = FIRST_LOG,
                            .is_symptom = true},
+    [TROUBLE_TOKEN_FILE_INVALID] = {.problem = "cannot load its token file, so a revoked token may still work",
+                                    .cure = "correct the error that its log names, before the node restarts",
+                                    .first = FIRST_LOG},
 };
 
 static bool has_problem(const struct checkup_findings *findings, raft_node_id id) {

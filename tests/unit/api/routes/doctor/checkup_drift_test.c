@@ -65,9 +65,10 @@ START_TEST(other_tokens_stay_a_hint_without_bundles) {
     give_tokens(1, 'b');
     const struct checkup_finding *found = expect_only("tokens_differ", 1, CHECKUP_HINT);
     assert_begins(found->problem, "node 1 has other tokens than node 2");
-    assert_begins(found->command, "unless that is intended, give all nodes the same file for --token-file");
+    assert_begins(found->command, "unless that is intended, find out whose --token-file is current");
     assert_lacks(found->evidence, "aaaa|bbbb|in progress");
-    says(advise_under_helm("tokens_differ"), "reloaded the Secret; if this lasts, read why a pod has not loaded it: kubectl");
+    says(advise_under_helm("tokens_differ"),
+         "reloaded the Secret; if this lasts, read why a pod has not loaded it: kubectl");
 }
 END_TEST
 
@@ -139,7 +140,8 @@ START_TEST(bundle_of_an_ipv6_address_has_no_colons_in_its_name) {
     for (raft_node_id id = 1; id <= 3; id++) {
         give_bundle(id, id == 2 ? 99 : 100, hosts);
     }
-    says(expect_only("bundle_outdated", 2, CHECKUP_WARNING)->command, "ssh fd00::2 sudo raftd-node install - <fd00--2.bundle");
+    says(expect_only("bundle_outdated", 2, CHECKUP_WARNING)->command,
+         "ssh fd00::2 sudo raftd-node install - <fd00--2.bundle");
 }
 END_TEST
 
@@ -150,7 +152,9 @@ START_TEST(dropped_member_is_removed_or_listed_again) {
     const struct checkup_finding *found = expect_only("not_in_bundle", 3, CHECKUP_WARNING);
     assert_begins(found->problem, "node 3 on db3 votes, but the newest bundle omits its machine");
     assert_begins(found->command, "to retire it: raftctl members remove 3; to keep its machine, in the folder of secrets: "
-                                  "raftd-bundle 3=db3");
+                                  "raftd-bundle 3=node3.test:8001");
+    strcpy(checkup->nodes[2].url, "https://[fd00::3]:9001");
+    says(expect_only("not_in_bundle", 3, CHECKUP_WARNING)->command, "raftd-bundle '3=[fd00::3]:9001'");
     checkup->survey.members[2].is_voter = false;
     assert_begins(expect_only("not_in_bundle", 3, CHECKUP_WARNING)->problem, "node 3 on db3 is a member, but");
 }
@@ -162,7 +166,7 @@ START_TEST(old_machine_of_a_moved_member_is_omitted) {
     give_bundle(2, 101, (const char *const[]){"db1", "db2", "new3"});
     const char *command = expect_only("not_in_bundle", 3, CHECKUP_WARNING)->command;
     says(command, "ssh new3 sudo raftd-node install - <new3.bundle");
-    says(command, "raftd-bundle 3=db3");
+    says(command, "raftd-bundle 3=node3.test:8001");
     assert_lacks(command, "remove");
     give_bundle(3, 100, (const char *const[]){"db1", "db2", "NEW3"});
     expect_only("bundle_outdated", 3, CHECKUP_WARNING);
@@ -174,7 +178,7 @@ START_TEST(member_without_a_bundle_counts_only_as_an_unlisted_voter) {
     settings_of(3)->bundle = (struct bundle_record){0};
     ck_assert_uint_eq(count_findings(), 0);
     give_bundle(1, 100, (const char *const[]){"db1", "db2", NULL});
-    says(expect_only("not_in_bundle", 3, CHECKUP_WARNING)->command, "raftd-bundle 3=HOST");
+    says(expect_only("not_in_bundle", 3, CHECKUP_WARNING)->command, "raftd-bundle 3=node3.test:8001");
     checkup->survey.members[2].is_voter = false;
     ck_assert_uint_eq(count_findings(), 0);
     give_tokens(3, 'b');
