@@ -98,8 +98,7 @@ func (p *pool) discard(position int, failed *node) {
 func (p *pool) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	ctx, cancel := p.closed.withCancel(ctx)
 	defer cancel()
-	dialer := net.Dialer{Timeout: connectTimeout}
-	conn, err := dialer.DialContext(ctx, network, address)
+	conn, err := dialHost(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
