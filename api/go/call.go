@@ -17,7 +17,7 @@ type call struct {
 	// the idempotency key nor the state that an earlier request has read.
 	cluster *cluster
 
-	attemptTimeout time.Duration // if 0, it grows with each round of the nodes
+	attemptLimit time.Duration // if not 0, the longest timeout of an attempt
 }
 
 // A response is the body of a successful command or query.
@@ -109,7 +109,7 @@ func (c call) send(req *request, result any) (*response, error) {
 		}
 		return err
 	}
-	r := newRetry(c.scope, c.client.pool, c.budget, c.attemptTimeout)
+	r := newRetry(c.scope, c.client.pool, c.budget, c.attemptLimit)
 	for {
 		a, err := r.next()
 		if err != nil {

@@ -47,8 +47,8 @@ func (l *lease) renewalInterval() time.Duration {
 	return l.ttl / 3
 }
 
-// attemptTimeout is short, so that a frozen node leaves time to try the others.
-func (l *lease) attemptTimeout() time.Duration {
+// attemptLimit is short, so that a frozen node leaves time to try the others.
+func (l *lease) attemptLimit() time.Duration {
 	return l.ttl / 6
 }
 
@@ -92,7 +92,7 @@ func (l *lease) create(c call, overwrite bool) (modified uint64, err error) {
 // key, so that a retry renews the key again.
 func (l *lease) renew(c call) (owned bool, err error) {
 	c.queue = nil
-	c.attemptTimeout = l.attemptTimeout()
+	c.attemptLimit = l.attemptLimit()
 	sent := now()
 	var result txnResult
 	if err := c.proposeRepeatable(touchCommand(l.key, l.ttl).ifValue(l.value), &result); err != nil {
@@ -112,7 +112,7 @@ func (l *lease) delete() (owned bool, err error) {
 	}
 	c := l.newCall(context.Background(), shorter(l.ttl, l.client.timeout))
 	c.queue = l.client.releases
-	c.attemptTimeout = shorter(l.attemptTimeout(), firstAttemptTimeout)
+	c.attemptLimit = shorter(l.attemptLimit(), firstAttemptTimeout)
 	command := deleteCommand(l.key).ifValue(l.value)
 	var result txnResult
 	if l.unsettled != "" {

@@ -94,10 +94,20 @@ static uint64_t lease_now_ms(void) {
 
 /* -- Commands and queries -- */
 
+/* Returns the timeout of an attempt in the background, which leaves time for other nodes before the lock expires. */
+static uint32_t renewal_attempt_ms(const struct lease *lease) {
+    return lease->ttl_ms / ATTEMPTS;
+}
+
+/* Returns the timeout of an attempt that the user waits for. With a long TTL, a frozen node would use up the whole call. */
+static uint32_t foreground_attempt_ms(const struct lease *lease) {
+    return MIN(renewal_attempt_ms(lease), RAFTCLIENT_ATTEMPT_MS);
+}
+
 /* Proposes a txn that is safe to retry: a repetition has no effect, or affects only a lock that this process holds.
  * Frees `command`. Returns LEASE_HELD if its condition was true, LEASE_TAKEN if it was false, and LEASE_FAILED if the
  * request failed. */
-static enum lease_result propose_txn(const struct lease *lease, struct raftclient *client, char *command) {
+static enum lease_result propose_txn(struct raftclient *client, char *command, uint32_t attempt_ms) {
     const struct raftclient_request request = {.size = sizeof request,
                                                .method = "POST",
                                                .path = "/v1/propose",
@@ -105,7 +115,7 @@ static enum lease_result propose_txn(const struct lease *lease, struct raftclien
                                                .body_size = strlen(command),
                                                .repeatable = true,
                                                .takes_timeout = true,
-                                               .attempt_ms = lease->ttl_ms / ATTEMPTS};
+                                               .attempt_ms = attempt_ms};
     struct json_span object, result;
     const struct raftclient_answer *response = raftclient_call(client, &request);
     free(command);
@@ -170,11 +180,11 @@ static bool lease_await(const struct lease *lease, struct raftclient *client) {
 }
 
 /* Renews the lock. With LEASE_HELD, it is held for `ttl_ms` from the start of the call. */
-static enum lease_result lease_renew(const struct lease *lease, struct raftclient *client) {
+static enum lease_result lease_renew(const struct lease *lease, struct raftclient *client, uint32_t attempt_ms) {
     char *command = format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"modified\":%" PRIu64
                                 "}],\"then\":[{\"op\":\"touch\",\"key\":%s,\"ttl_ms\":%" PRIu32 "}]}",
                                 lease->key, lease->token, lease->key, lease->ttl_ms);
-    return propose_txn(lease, client, command);
+    return propose_txn(client, command, attempt_ms);
 }
 
 /* Releases the lock, unless another client holds it by now. Needs no token, so it also works after an interrupted
@@ -183,7 +193,7 @@ static enum lease_result lease_release(const struct lease *lease, struct raftcli
     char *command =
         format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"equals\":%s}],\"then\":[{\"op\":\"delete\",\"key\":%s}]}",
                     lease->key, lease->holder, lease->key);
-    return propose_txn(lease, client, command);
+    return propose_txn(client, command, foreground_attempt_ms(lease));
 }
 
 /* -- Holding the lock -- */
@@ -227,7 +237,7 @@ static void *run_renewals(void *context) {
             continue;
         }
         raftclient_set_timeout(holder->renewer, (uint32_t)(until_ms - now_ms));
-        enum lease_result outcome = lease_renew(holder->lease, holder->renewer);
+        enum lease_result outcome = lease_renew(holder->lease, holder->renewer, renewal_attempt_ms(holder->lease));
         if (outcome == LEASE_TAKEN) {
             atomic_store(&holder->until_ms, 0);
             child_wake();
@@ -400,7 +410,7 @@ static enum lease_result try_acquire(struct lock *lock) {
     enum lease_result outcome = lease_acquire(&lock->lease, lock->ctl->client);
     if (outcome == LEASE_HELD) {
         uint64_t now_ms = lease_now_ms();
-        outcome = lease_renew(&lock->lease, lock->ctl->client);
+        outcome = lease_renew(&lock->lease, lock->ctl->client, foreground_attempt_ms(&lock->lease));
         lock->until_ms = now_ms + lock->lease.ttl_ms;
     }
     ctl_keep_nodes(lock->ctl);

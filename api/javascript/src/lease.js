@@ -12,7 +12,7 @@ const TTL_MIN_MS = 1000;
 
 // Fractions of the TTL. Attempts are short, so that a frozen leader leaves time for the other nodes.
 export const RENEW_AFTER = 1 / 3;
-const ATTEMPT = 1 / 6;
+const ATTEMPT_LIMIT = 1 / 6;
 
 export class Lease {
   #transport;
@@ -67,7 +67,8 @@ export class Lease {
   async renew(options, modified) {
     const key = this.#key;
     const command = { op: "txn", if: [{ key, equals: this.#value, modified }], then: [{ op: "touch", key, ttl_ms: this.ttlMs }] };
-    const { result, ageMs } = await this.#transport.post("/v1/propose", command, { ...options, role: "renewal", attemptMs: this.ttlMs * ATTEMPT });
+    const attemptLimitMs = this.ttlMs * ATTEMPT_LIMIT;
+    const { result, ageMs } = await this.#transport.post("/v1/propose", command, { ...options, role: "renewal", attemptLimitMs });
     if (result.succeeded) this.ageMs = ageMs;
     return result.succeeded;
   }

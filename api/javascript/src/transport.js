@@ -14,7 +14,7 @@ import { Scope, sleep } from "./scope.js";
 
 /**
  * @typedef {object} InternalOptions
- * @property {number} [attemptMs] A fixed timeout for each attempt.
+ * @property {number} [attemptLimitMs] The longest timeout of an attempt.
  * @property {"renewal" | "release"} [role] A renewal is never queued. A release works while the client closes.
  * @property {AbortSignal} [sameCluster] The transport's `sameCluster` at an earlier call that this one depends on.
  */
@@ -101,7 +101,7 @@ export class Transport {
     if (idempotencyKey) request.headers["Idempotency-Key"] = idempotencyKey;
     request.parameters = this.makeReadParameters(consistency);
 
-    const retry = new Retry(this.nodes, timeoutMs, options.attemptMs);
+    const retry = new Retry(this.nodes, timeoutMs, options.attemptLimitMs);
     const race = new Race(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
     const ticket = { name: chooseQueue(options) };
     const call = { request, race, awaited: undefined, isQuery: path === "/v1/query", isOverdue: false, isUnknown: false };

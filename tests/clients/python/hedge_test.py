@@ -26,6 +26,11 @@ class ShortTimeoutTest(ClientTest):
         self.assertEqual([db.add("n", timeout=SHORT), db.add("n"), len(self.rig.requests())], [1, 2, 1])
         self.wait_disconnected()
 
+    @mock.patch("raftd._retry.FIRST_TIMEOUT", 60)
+    def test_first_renewal_of_a_lock_leaves_a_silent_node_in_time(self) -> None:
+        self.rig.fault(match="touch", hold=True, forward=False)
+        self.client(timeout=SHORT).lock("l", ttl=600).release()
+
     @only_for_threads
     def test_call_works_if_no_thread_can_start(self) -> None:
         with mock.patch("raftd._runtime.ThreadRuntime.start", side_effect=RuntimeError):
