@@ -6,6 +6,7 @@
 #include "server/base/authorities.h"
 #include "server/base/expired.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/json/json.h"
 
 #include <pthread.h>
@@ -16,7 +17,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { POLL_MAX_MS = 1000, CONNECTION_AGE_MAX_S = 45, CONNECTIONS_KEPT = 16, DIGITS_MAX = 16 };
+enum { POLL_MAX_MS = 1000, CONNECT_POLL_MS = 20, CONNECTION_AGE_MAX_S = 45, CONNECTIONS_KEPT = 16, DIGITS_MAX = 16 };
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static CURLcode global;
@@ -296,6 +297,14 @@ static uint64_t due_ms(const struct course *course) {
     return course->heard_ms + request->silence_ms;
 }
 
+/* Returns the longest wait before libcurl must run again. When libcurl 7.88 gives up on a silent address, it sets no timer
+ * to try the next one, and the connect timeout would pass first. */
+static uint64_t poll_limit_ms(const struct course *course) {
+    long sent = 0;
+    curl_easy_getinfo(course->setting->easy, CURLINFO_REQUEST_SIZE, &sent);
+    return course->has_socket && sent == 0 ? CONNECT_POLL_MS : POLL_MAX_MS;
+}
+
 /* Drives it to its end. False: it was given up, and `answer->why` says why. */
 static bool drive(struct course *course, CURLcode *out_code) {
     CURLM *multi = course->setting->multi;
@@ -317,7 +326,7 @@ static bool drive(struct course *course, CURLcode *out_code) {
                                                    : "no answer came in time");
             return false;
         }
-        curl_multi_poll(multi, NULL, 0, due - now < POLL_MAX_MS ? (int)(due - now) : POLL_MAX_MS, NULL);
+        curl_multi_poll(multi, NULL, 0, (int)MIN(due - now, poll_limit_ms(course)), NULL);
     }
 }
 
