@@ -61,6 +61,9 @@ func (c call) write(req *request, command, result any) (index uint64, err error)
 	if req.body, err = encode(command); err != nil {
 		return 0, err
 	}
+	if c.queue == c.client.calls && len(req.body) > largeWrite {
+		c.queue = c.client.largeWrites
+	}
 	resp, err := c.send(req, result)
 	if err != nil {
 		return 0, err
@@ -94,12 +97,28 @@ func (c call) query(query any, stale bool, result any) (index uint64, err error)
 func (c call) send(req *request, result any) (*response, error) {
 	if c.queue != nil {
 		if !c.scope.acquire(c.queue, c.budget.left()) {
-			queued := &failure{code: "timeout", detail: "the call has timed out behind other calls of this client"}
-			return nil, explainEnd(c.scope, queued)
+			return nil, c.explainEndInQueue()
 		}
 		defer c.queue.release()
 	}
+	if c.queue != c.client.largeWrites {
+		return c.repeat(req, nil, result)
+	}
+	p := c.client.window.join(len(req.body))
+	defer p.leave()
+	if !p.await(c.scope, c.budget.left()) {
+		return nil, c.explainEndInQueue()
+	}
+	return c.repeat(req, p, result)
+}
 
+// explainEndInQueue returns the error of a call that has sent nothing.
+func (c call) explainEndInQueue() *Error {
+	return explainEnd(c.scope, &failure{code: "timeout", detail: "the call has timed out behind other calls of this client"})
+}
+
+// repeat makes attempts until one succeeds. Only a large write has a place.
+func (c call) repeat(req *request, p *place, result any) (*response, error) {
 	// After an attempt that may have applied a write, only a success or a
 	// recorded rejection settles the outcome.
 	unknown := false
@@ -115,7 +134,9 @@ func (c call) send(req *request, result any) (*response, error) {
 		if err != nil {
 			return nil, giveUp(err)
 		}
+		began := time.Now()
 		resp, f := c.try(req, a, result)
+		p.recordAttempt(time.Since(began), f == nil)
 		if f == nil {
 			return resp, nil
 		}
@@ -128,6 +149,9 @@ func (c call) send(req *request, result any) (*response, error) {
 			return nil, giveUp(r.endError())
 		}
 		c.scope.sleep(r.advance(f))
+		if !p.await(c.scope, c.budget.left()) { // The window may have shrunk.
+			return nil, giveUp(r.endError())
+		}
 	}
 }
 

@@ -24,6 +24,11 @@ export function getCallLimit() {
   return IS_BROWSER ? BROWSER_CONNECTIONS - openStreams - 1 : CALLS_MAX;
 }
 
+/** Returns how many large writes may be in progress. In a browser, that leaves a connection for other calls, if there are two. */
+export function getLargeWriteLimit() {
+  return IS_BROWSER ? Math.max(getCallLimit() - 1, 1) : CALLS_MAX;
+}
+
 /**
  * Counts a stream until its signal aborts.
  * @param {AbortSignal} signal

@@ -1,6 +1,6 @@
 // Sends commands and queries to a cluster, and remembers its ID and the highest index seen.
 import { checkDuration, makeHeaders, parseUrls } from "./arguments.js";
-import { getCallLimit, OVERFLOW_AFTER, OVERFLOW_MAX, RECONNECT_TURN_MS, RECONNECTS_MAX } from "./capacity.js";
+import { getCallLimit, getLargeWriteLimit, OVERFLOW_AFTER, OVERFLOW_MAX, RECONNECT_TURN_MS, RECONNECTS_MAX } from "./capacity.js";
 import { retireConnections, trackConnections } from "./connections.js";
 import { Rejected, ResultOmitted, Unavailable, UnknownOutcome } from "./errors.js";
 import { classifyException, classifyProblem } from "./failure.js";
@@ -11,7 +11,10 @@ import { IS_BROWSER, makeRandomId, readEnvironment, startStopwatch } from "./pla
 import { Queues } from "./queue.js";
 import { Retry } from "./retry.js";
 import { Scope, sleep } from "./scope.js";
+import { makePlace, SendWindow } from "./window.js";
 
+/** @typedef {import("./queue.js").Ticket} Ticket */
+/** @typedef {import("./window.js").Place} Place */
 /**
  * @typedef {object} InternalOptions
  * @property {number} [attemptLimitMs] The longest timeout of an attempt.
@@ -47,6 +50,8 @@ export class Transport {
   #headers;
   #cluster = new ClusterState();
   #calls = new Queues(getCallLimit);
+  #largeWrites = new Queues(getLargeWriteLimit);
+  #window = new SendWindow();
   #overflow = new Queues(() => OVERFLOW_MAX);
   #reconnects = new Queues(() => RECONNECTS_MAX);
   /** Locks and updates that have met a conflict, by their keys. */
@@ -96,26 +101,31 @@ export class Transport {
    */
   async post(path, message, options) {
     const { idempotencyKey, consistency, timeoutMs = this.timeoutMs, sameCluster = this.sameCluster } = options;
+    const body = encode(message);
     /** @type {HttpRequest} */
-    const request = { path, body: encode(message), headers: { "Content-Type": "application/json" } };
+    const request = { path, body, headers: { "Content-Type": "application/json" } };
     if (idempotencyKey) request.headers["Idempotency-Key"] = idempotencyKey;
     request.parameters = this.makeReadParameters(consistency);
 
     const retry = new Retry(this.nodes, timeoutMs, options.attemptLimitMs);
     const race = new Race(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
-    const ticket = { name: chooseQueue(options) };
-    const call = { request, race, awaited: undefined, isQuery: path === "/v1/query", isOverdue: false, isUnknown: false };
+    const isQuery = path === "/v1/query";
+    const place = isQuery || options.role ? undefined : makePlace(body);
+    const ticket = { name: chooseQueue(options, place !== undefined) };
+    const call = { request, race, awaited: undefined, isQuery, isOverdue: false, isUnknown: false };
     let outcome;
     try {
-      if (options.role !== "renewal" && !((await this.#waitForAdmission(ticket, retry, race.retries.signal)) && retry.leftMs > 0)) {
+      if (options.role !== "renewal" && !((await this.#waitForAdmission(ticket, place, retry, race.retries.signal)) && retry.leftMs > 0)) {
         throw new Unavailable("timeout", "the call has timed out behind other calls of this client");
       }
-      outcome = await race.run(() => this.#repeat(call, retry), () => this.#hedge(call, retry), retry.chooseHedgeDelayMs());
+      outcome = await race.run(() => this.#repeat(call, retry, place), () => this.#hedge(call, retry), retry.chooseHedgeDelayMs());
     } catch (error) {
       throw call.isUnknown && idempotencyKey ? new UnknownOutcome(idempotencyKey, error) : error;
     } finally {
       this.#calls.leave(ticket);
+      this.#largeWrites.leave(ticket);
       this.#overflow.leave(ticket);
+      if (place) this.#window.leave(place);
       race.attempts.abort();
     }
     if (outcome instanceof Rejected) throw outcome;
@@ -124,13 +134,22 @@ export class Transport {
 
   /**
    * Returns whether the call was admitted within its timeout.
-   * @param {import("./queue.js").Ticket} ticket @param {Retry} retry @param {AbortSignal} signal
+   * @param {Ticket} ticket @param {Place | undefined} place @param {Retry} retry @param {AbortSignal} signal
    */
-  async #waitForAdmission(ticket, retry, signal) {
+  async #waitForAdmission(ticket, place, retry, signal) {
+    if (!place) return this.#waitInQueue(this.#calls, ticket, retry, signal);
+    if (!(await this.#waitInQueue(this.#largeWrites, ticket, retry, signal))) return false;
+    // In a browser, a large write also takes one of the connections that all calls share.
+    if (IS_BROWSER && !(await this.#waitInQueue(this.#calls, ticket, retry, signal))) return false;
+    return this.#window.wait(place, retry.leftMs, signal);
+  }
+
+  /** @param {Queues} queues @param {Ticket} ticket @param {Retry} retry @param {AbortSignal} signal */
+  async #waitInQueue(queues, ticket, retry, signal) {
     // Further calls would only wait in the browser's own queue, ahead of the renewals.
-    if (IS_BROWSER) return this.#calls.wait(ticket, retry.leftMs, signal);
-    if (await this.#calls.wait(ticket, retry.leftMs * OVERFLOW_AFTER, signal)) return true;
-    this.#calls.leave(ticket);
+    if (IS_BROWSER) return queues.wait(ticket, retry.leftMs, signal);
+    if (await queues.wait(ticket, retry.leftMs * OVERFLOW_AFTER, signal)) return true;
+    queues.leave(ticket);
     return this.#overflow.wait(ticket, retry.leftMs, signal);
   }
 
@@ -148,19 +167,22 @@ export class Transport {
     }
   }
 
-  /** @param {Call} call @param {Retry} retry */
-  async #repeat(call, retry) {
+  /** @param {Call} call @param {Retry} retry @param {Place} [place] Only a large write has one, and its hedge does not. */
+  async #repeat(call, retry, place) {
     const { signal } = call.race.retries;
     /** @type {Set<string>} A query may just be slow, so the streams of these URLs move only once another has served it. */
     const suspects = new Set();
     for (;;) {
       signal.throwIfAborted();
+      const durationMs = startStopwatch();
       try {
         const success = await this.#postOnce(call, retry);
+        if (place) this.#window.adjustLimit(place.size, durationMs(), true);
         suspects.delete(retry.url);
         for (const url of suspects) this.monitor.abortStreams(url);
         return success;
       } catch (thrown) {
+        if (place) this.#window.adjustLimit(place.size, durationMs(), false);
         const failure = classifyException(retry.url, thrown);
         if (failure.isRecorded || (call.isQuery && !(failure.error instanceof Unavailable))) return failure.error;
         call.isUnknown ||= failure.isUnknown;
@@ -170,6 +192,8 @@ export class Transport {
         }
         retry.throwIfFinal(failure);
         await retry.advance(failure, signal);
+        // The window may have shrunk.
+        if (place && !((await this.#window.wait(place, retry.leftMs, signal)) && retry.leftMs > 0)) throw failure.error;
       }
     }
   }
@@ -307,11 +331,12 @@ function makeInit(headers, signal, body) {
 
 /**
  * Returns the name of a call's queue. Stale reads have their own, because they work while other calls wait for a leader.
- * A browser has too few connections for that.
- * @param {Options} options
+ * Large writes have one, because they may wait for a slow link. A browser has too few connections for either.
+ * @param {Options} options @param {boolean} isLargeWrite
  */
-function chooseQueue({ role, consistency }) {
+function chooseQueue({ role, consistency }, isLargeWrite) {
   if (role === "release") return "releases";
+  if (isLargeWrite && !IS_BROWSER) return "large writes";
   return consistency === "stale" && !IS_BROWSER ? "stale reads" : "calls";
 }
 

@@ -10,7 +10,7 @@ import ssl
 import threading
 import time
 from collections.abc import Callable, Mapping
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeAlias, get_args
 from urllib.parse import urlencode
@@ -27,9 +27,11 @@ from ._runtime import Job, Runtime
 from ._scope import Scope
 from ._settings import Node
 from ._types import Consistency, Response
+from ._window import LARGE_WRITE, Place, Window
 
-# Stale reads have their own queue, because they work while other calls wait for a leader. Renewals have none.
-Queue: TypeAlias = Literal["calls", "stale reads", "releases", None]
+# Stale reads have their own queue, because they work while other calls wait for a leader. Large writes have one, because they may
+# wait for a slow link. Renewals have none.
+Queue: TypeAlias = Literal["calls", "large writes", "stale reads", "releases", None]
 MAX_CALLS = 32  # Calls of each queue that are in progress at once.
 
 # On a slow link, a queue drains too slowly for its calls' timeouts. So a call that has waited for this share of its timeout moves
@@ -78,6 +80,7 @@ class Call:
     request: Request
     cluster: Cluster
     race: Race
+    place: Place | None = None  # Only a large write has one.
     awaited: Node | None = None  # The node whose response has not begun yet. Only the start of the hedge reads it.
     hedged: bool = False
     overdue: bool = False  # True once an attempt of a query has stayed open beyond its usual timeout.
@@ -109,6 +112,7 @@ class Transport:
         self._calls = Queues(runtime, MAX_CALLS)
         self._overflow = Queues(runtime, MAX_OVERFLOW)
         self._reconnects = Queues(runtime, MAX_RECONNECTS)
+        self._window = Window(runtime)
         self._headers = headers
         self._trust = trust
         self._mutex = threading.RLock()  # Guards changes of `cluster`.
@@ -161,8 +165,14 @@ class Transport:
         cluster = cluster or self.cluster  # All attempts go to the same cluster, since another would not have the idempotency key.
         for queues, share in (self._calls, OVERFLOW_AFTER), (self._overflow, 1.0):
             with Ticket(queues, request.queue) as ticket:
-                if not request.queue or await ticket.wait(retry.left * share, scope):
+                if request.queue and not await ticket.wait(retry.left * share, scope):
+                    continue
+                if request.queue != "large writes":
                     return await self._run_call(Call(request, cluster, Race(self.runtime)), retry, scope)
+                with Place(self._window, len(request.body or b"")) as place:
+                    if await place.wait(retry, scope):
+                        return await self._run_call(Call(request, cluster, Race(self.runtime), place), retry, scope)
+                break
         raise Unavailable("timeout", "the call has timed out behind other calls of this client")
 
     async def back_off(self, retry: Retry, node: Node, failure: Failure, scope: Scope) -> None:
@@ -179,7 +189,8 @@ class Transport:
     async def _run_call(self, call: Call, retry: Retry, scope: Scope) -> Response:
         try:
             with scope.on_cancel(call.race.abort):
-                outcome = await call.race.run(lambda: self._repeat(call, retry), lambda: self._hedge(call, retry), retry.choose_hedge_delay())
+                outcome = await call.race.run(lambda: self._repeat(call, retry, call.place), lambda: self._hedge(call, retry),
+                                              retry.choose_hedge_delay())
         except Rejected as error:
             if call.unknown and "Idempotency-Key" in call.request.headers:
                 raise UnknownOutcome(call.request.headers["Idempotency-Key"], str(error)) from None
@@ -188,7 +199,7 @@ class Transport:
             raise outcome.error
         return outcome
 
-    async def _repeat(self, call: Call, retry: Retry) -> Outcome:
+    async def _repeat(self, call: Call, retry: Retry, place: Place | None = None) -> Outcome:
         def on_overdue() -> bool:
             call.overdue = True
             return call.race.start_hedge(lambda: self._hedge(call, retry))
@@ -201,7 +212,8 @@ class Transport:
             # A slow query and a dead node look alike. So the first attempt that is overdue stays open, and the hedge does the retries.
             extended = call.request.is_query and not call.overdue and attempt.extended_ms > attempt.timeout_ms
             try:
-                response = await self._exchange(call, attempt, on_overdue if extended else None)
+                with place.measure_attempt() if place else nullcontext():
+                    response = await self._exchange(call, attempt, on_overdue if extended else None)
                 for node in suspects - {attempt.node}:
                     self.monitor.abort_streams(node)
                 return response
@@ -223,6 +235,8 @@ class Transport:
                     self.monitor.abort_streams(attempt.node)
             retry.raise_if_final(failure)
             await self.back_off(retry, attempt.node, failure, scope)
+            if place:  # The window may have shrunk.
+                await place.wait(retry, scope)
 
     async def _hedge(self, call: Call, regular: Retry) -> Outcome | None:
         """Tries the other nodes if the call is waiting for one. That counts as failed only if another responds first."""
@@ -343,7 +357,10 @@ def encode_consistency(consistency: Consistency) -> dict[str, str]:
 def build_write(command: object, idempotency_key: str | None = None, queue: Queue = "calls") -> Request:
     """Returns a request that is applied once, however often it is sent."""
     key = secrets.token_hex(16) if idempotency_key is None else check_header("idempotency_key", idempotency_key)
-    return Request("/v1/propose", encode_json(command), headers={"Idempotency-Key": key}, queue=queue)
+    body = encode_json(command)
+    if queue == "calls" and len(body) > LARGE_WRITE:
+        queue = "large writes"
+    return Request("/v1/propose", body, headers={"Idempotency-Key": key}, queue=queue)
 
 
 def parse_object(text: bytes) -> dict[str, Any]:

@@ -1,0 +1,117 @@
+package raftd
+
+import (
+	"container/list"
+	"math"
+	"sync"
+	"time"
+)
+
+const (
+	// largeWrite is the size in bytes up to which a write is not limited.
+	largeWrite = 16 << 10
+
+	initialLimit   = 1 << 20
+	targetDuration = time.Second // half of a first attempt
+)
+
+// A window limits the bytes of large writes in progress to what the link
+// carries in about a second. If more shared a slow link, all would time out
+// together, and begin again. The clients for Python and JavaScript have the
+// same rules.
+//
+// The oldest write may begin an attempt, and so may those that end within the
+// limit.
+type window struct {
+	mu     sync.Mutex
+	limit  float64   // in bytes
+	demand float64   // the sum of the places' sizes
+	places list.List // of *place, oldest first
+}
+
+// A place belongs to one write, which keeps it between its attempts. A nil
+// place is that of any other request: it never waits, and records nothing.
+type place struct {
+	window  *window
+	size    float64
+	element *list.Element
+	waiting semaphore // full while the write waits, and otherwise nil; guarded by window.mu
+}
+
+func newWindow() *window {
+	return &window{limit: initialLimit}
+}
+
+// join returns the last place. The caller must leave it.
+func (w *window) join(size int) *place {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p := &place{window: w, size: float64(size)}
+	p.element = w.places.PushBack(p)
+	w.demand += p.size
+	return p
+}
+
+func (p *place) leave() {
+	w := p.window
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.places.Remove(p.element)
+	w.demand -= p.size
+	w.wakeAdmitted()
+}
+
+// await reports whether an attempt may begin. It waits for that up to d, or
+// until the call is interrupted.
+func (p *place) await(s scope, d time.Duration) bool {
+	if p == nil {
+		return true
+	}
+	waiting := make(semaphore, 1)
+	waiting <- struct{}{}
+	p.window.mu.Lock()
+	p.waiting = waiting
+	p.window.wakeAdmitted()
+	p.window.mu.Unlock()
+	return s.acquire(waiting, d)
+}
+
+// recordAttempt adjusts the limit. A window of such attempts scales it towards
+// the target duration, but at most doubles it.
+func (p *place) recordAttempt(duration time.Duration, succeeded bool) {
+	if p == nil {
+		return
+	}
+	w := p.window
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change := p.size * (targetDuration.Seconds()/longer(duration, targetDuration/2).Seconds() - 1)
+	switch {
+	case duration < targetDuration:
+		if succeeded && w.demand > w.limit {
+			w.limit += change
+		}
+	case succeeded:
+		// The cluster may be slow, and not the link. So only failures lead below
+		// the initial limit.
+		w.limit = math.Max(w.limit+change, math.Min(w.limit, initialLimit))
+	default:
+		w.limit = math.Max(math.Min(w.limit, w.demand)-p.size, 0)
+	}
+	w.wakeAdmitted()
+}
+
+// wakeAdmitted ends the wait of the writes that may begin. The caller holds w.mu.
+func (w *window) wakeAdmitted() {
+	end := 0.0
+	for e := w.places.Front(); e != nil; e = e.Next() {
+		p := e.Value.(*place)
+		if end += p.size; end > w.limit && e != w.places.Front() {
+			return
+		}
+		if p.waiting != nil {
+			p.waiting.release()
+			p.waiting = nil
+		}
+	}
+}

@@ -1,0 +1,73 @@
+// Limits the bytes of large writes in progress to what the link carries in about a second.
+// If more shared a slow link, all would time out together, and begin again. The clients for Python and Go have the same rules.
+import { sleep } from "./scope.js";
+
+/** @typedef {{size: number, admission?: AbortController}} Place A write's place, from its first `wait` until `leave`. */
+
+const LARGE_WRITE_BYTES = 16 * 1024; // A write up to this size is not limited.
+const INITIAL_LIMIT_BYTES = 1024 * 1024;
+const TARGET_MS = 1000; // Half of a first attempt.
+
+/**
+ * Returns a place for a write with this body, or undefined if it is small.
+ * @param {string} body @returns {Place | undefined}
+ */
+export function makePlace(body) {
+  if (body.length * 3 <= LARGE_WRITE_BYTES) return undefined; // A code unit takes at most three bytes.
+  const size = new TextEncoder().encode(body).length;
+  return size > LARGE_WRITE_BYTES ? { size } : undefined;
+}
+
+/** The large writes of a client, oldest first. The first may begin an attempt, and so may those that end within the limit. */
+export class SendWindow {
+  #limit = INITIAL_LIMIT_BYTES;
+  /** @type {Set<Place>} */
+  #places = new Set();
+
+  /**
+   * Returns whether an attempt may begin within the timeout. The write keeps its place between attempts, until the caller calls `leave`.
+   * @param {Place} place @param {number} timeoutMs @param {AbortSignal} signal
+   */
+  async wait(place, timeoutMs, signal) {
+    place.admission = new AbortController();
+    const admitted = place.admission.signal;
+    this.#places.add(place);
+    this.#wakeAdmitted();
+    if (!admitted.aborted) await sleep(timeoutMs, admitted, signal);
+    signal.throwIfAborted();
+    return admitted.aborted;
+  }
+
+  /** @param {Place} place */
+  leave(place) {
+    this.#places.delete(place);
+    this.#wakeAdmitted();
+  }
+
+  /**
+   * Records an attempt. A window of such attempts scales the limit towards the target duration, but at most doubles it.
+   * @param {number} size @param {number} durationMs @param {boolean} hasSucceeded
+   */
+  adjustLimit(size, durationMs, hasSucceeded) {
+    const demand = [...this.#places].reduce((sum, place) => sum + place.size, 0);
+    const change = size * (TARGET_MS / Math.max(durationMs, TARGET_MS / 2) - 1);
+    if (durationMs < TARGET_MS) {
+      if (hasSucceeded && demand > this.#limit) this.#limit += change;
+    } else if (hasSucceeded) {
+      // The cluster may be slow, and not the link. So only failures lead below the initial limit.
+      this.#limit = Math.max(this.#limit + change, Math.min(this.#limit, INITIAL_LIMIT_BYTES));
+    } else {
+      this.#limit = Math.max(Math.min(this.#limit, demand) - size, 0);
+    }
+    this.#wakeAdmitted();
+  }
+
+  #wakeAdmitted() {
+    let end = 0;
+    for (const { size, admission } of this.#places) {
+      if (end > 0 && end + size > this.#limit) break;
+      end += size;
+      admission?.abort("admitted");
+    }
+  }
+}

@@ -1,0 +1,102 @@
+"""Limits the bytes of large writes in progress to what the link carries in about a second.
+
+If more shared a slow link, all would time out together, and begin again. The clients for JavaScript and Go have the same rules.
+"""
+
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from ._retry import Retry
+from ._runtime import Runtime
+from ._scope import Scope
+
+LARGE_WRITE = 16 * 1024  # Bytes. A write up to this size is not limited.
+INITIAL_LIMIT = 1024 * 1024  # Bytes.
+TARGET_DURATION = 1.0  # Seconds: half of a first attempt.
+
+
+class Window:
+    """The large writes of a client, oldest first. The first may begin an attempt, and so may those that end within the limit."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._limit: float = INITIAL_LIMIT
+        self._places: list[Place] = []
+        self._mutex = threading.RLock()
+
+    def add(self, place: "Place") -> None:
+        with self._mutex:
+            self._places.append(place)
+
+    def remove(self, place: "Place") -> None:
+        with self._mutex:
+            if place in self._places:
+                self._places.remove(place)
+            self._wake_admitted()
+
+    async def wait(self, place: "Place", timeout: float, scope: Scope) -> bool:
+        """Returns whether the write was admitted within the timeout."""
+        with self._mutex:
+            waiting = place.waiting = Scope()
+            self._wake_admitted()
+        if not waiting.cancelled:
+            await self._runtime.wait(timeout, waiting, scope)
+        scope.raise_if_cancelled()
+        return waiting.cancelled
+
+    def adjust_limit(self, size: int, duration: float, succeeded: bool) -> None:
+        """Records an attempt. A window of such attempts scales the limit towards the target duration, but at most doubles it."""
+        with self._mutex:
+            demand = sum(place.size for place in self._places)
+            change = size * (TARGET_DURATION / max(duration, TARGET_DURATION / 2) - 1)
+            if duration < TARGET_DURATION:
+                if succeeded and demand > self._limit:
+                    self._limit += change
+            elif succeeded:  # The cluster may be slow, and not the link. So only failures lead below the initial limit.
+                self._limit = max(self._limit + change, min(self._limit, INITIAL_LIMIT))
+            else:
+                self._limit = max(min(self._limit, demand) - size, 0)
+            self._wake_admitted()
+
+    def _wake_admitted(self) -> None:
+        end = 0
+        for position, place in enumerate(self._places):
+            end += place.size
+            if position > 0 and end > self._limit:
+                break
+            if not place.waiting.cancelled:
+                place.waiting.cancel()
+
+
+class Place:
+    """A write's place in the window for a `with` block. The write keeps it between its attempts."""
+
+    def __init__(self, window: Window, size: int) -> None:
+        self.size = size
+        self.waiting = Scope()  # Cancelled at the admission of the next attempt.
+        self._window = window
+
+    async def wait(self, retry: Retry, scope: Scope) -> bool:
+        """Returns True when an attempt may begin, and False once the call has no time left."""
+        while retry.left > 0:
+            if await self._window.wait(self, retry.left, scope):
+                return True
+        return False
+
+    @contextmanager
+    def measure_attempt(self) -> Iterator[None]:
+        began, succeeded = time.monotonic(), False
+        try:
+            yield
+            succeeded = True
+        finally:
+            self._window.adjust_limit(self.size, time.monotonic() - began, succeeded)
+
+    def __enter__(self) -> "Place":
+        self._window.add(self)
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self._window.remove(self)
