@@ -8,6 +8,8 @@ import socket
 import threading
 import time
 
+UPLOAD_CHUNK = 8192  # Bytes of a request that take one turn on a slow link.
+
 
 @dataclasses.dataclass
 class Fault:
@@ -21,6 +23,7 @@ class Fault:
     cut_after: int | None = None  # Closes the connection after so many bytes of the response, including its head.
     stall_after: int | None = None  # Passes on so many bytes of the response, and then stays silent.
     rate: int | None = None  # Passes on the response at so many bytes a second.
+    upload_rate: int | None = None  # The requests share a link of so many bytes a second. One that its client abandons is lost.
     status: int | None = None  # Replaces the response. `body` is text, or any other JSON.
     headers: dict = dataclasses.field(default_factory=dict)
     body: object = ""
@@ -33,12 +36,13 @@ class Fault:
 
 
 class Proxy:
-    def __init__(self, port, target, record=True):
+    def __init__(self, port, target, record=True, host="127.0.0.1"):
         self.port, self.target, self.record = port, target, record
-        self.url = f"http://127.0.0.1:{port}"
+        self.url = f"http://{host}:{port}"
+        self.link_busy_until = 0.0  # When the slow link has carried the chunks that wait for it.
         self.changed = threading.Condition()
         self.faults, self.requests, self.connections = [], [], set()
-        self.listener = socket.create_server(("127.0.0.1", port))
+        self.listener = socket.create_server((host, port))
         threading.Thread(target=self.accept, daemon=True).start()
 
     def add(self, fault):
@@ -80,6 +84,12 @@ class Proxy:
                     self.changed.wait_for(lambda: not fault.hold)
                     return fault
         return Fault()
+
+    def occupy_link(self, seconds: float) -> None:
+        """Returns after the link has carried the earlier chunks, and then one that takes so long."""
+        with self.changed:
+            end = self.link_busy_until = max(self.link_busy_until, time.monotonic()) + seconds
+        time.sleep(max(0, end - time.monotonic()))
 
 
 class Connection:
@@ -126,11 +136,22 @@ class Connection:
             self.fault, self.passed = self.proxy.admit(request), 0
             if self.fault.delay:
                 time.sleep(self.fault.delay)
+            if self.fault.upload_rate and not self.upload(len(request), self.fault.upload_rate):
+                return
             if not self.fault.forward:
                 if self.fault.status:
                     self.client.sendall(self.fault.response())
                 return
             self.node.sendall(request)
+
+    def upload(self, size: int, rate: int) -> bool:
+        """Takes as long as a request on the slow link. Returns False as soon as the client has hung up."""
+        for offset in range(0, size, UPLOAD_CHUNK):
+            self.proxy.occupy_link(min(UPLOAD_CHUNK, size - offset) / rate)
+            with contextlib.suppress(BlockingIOError):
+                if not self.client.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT):
+                    return False
+        return True
 
     def send_at_rate(self, data: bytes, rate: int | None) -> None:
         while rate and len(data) > rate // 10:

@@ -1,0 +1,136 @@
+"""Poor networks that every client must survive. Each scenario runs once for each driver; driver.py describes those."""
+
+import socket
+import subprocess
+import tempfile
+import unittest
+from collections import Counter
+from collections.abc import Sequence
+from pathlib import Path
+
+from driver import CLIENTS, Driver
+from harness import free_ports, wait_for
+from node_logs import LoggedTest
+from proxy import Fault, Proxy
+from rig import Rig
+
+NAME = "db.test"
+TIMEOUT_MS = 30_000  # The default of all clients.
+PATIENT_MS = 600_000  # Outlasts every scenario.
+NO_DISCOVERY: dict = {"match": "GET /v1/cluster", "status": 403, "forward": False, "times": None}  # Keeps raftctl at the proxy.
+CAN_MOUNT = subprocess.run(["unshare", "-rm", "mount", "--bind", "/etc/hosts", "/etc/hosts"], check=False, capture_output=True).returncode == 0
+
+
+def build_large_write(size: int, counter: str = "large") -> object:
+    """Returns a command of about this size, which counts how often it is applied."""
+    return {"op": "txn", "then": [{"op": "set", "key": "padding", "value": "x" * size}, {"op": "add", "key": counter, "by": 1}]}
+
+
+class Scenario(LoggedTest):
+    """One node. The client has one URL, that of a proxy, as with a load balancer."""
+
+    client: str
+
+    def setUp(self) -> None:
+        self.rig = Rig(1, extra=["--allow-host", NAME])
+        self.addCleanup(self.rig.close)
+        self.rig.fault(**NO_DISCOVERY)
+
+    def start_driver(self, timeout_ms: int, url: str | None = None, prefix: Sequence[str] = ()) -> Driver:
+        driver = Driver(self.client, url or self.rig.proxied[0], timeout_ms, prefix)
+        self.addCleanup(driver.close)
+        driver.wait_started()
+        return driver
+
+    def read(self, key: str) -> object:
+        return self.rig.nodes[0].query({"op": "get", "key": key}, "?timeout=20s").json()["result"].get("value")
+
+
+class FrozenNode(Scenario):
+    def test_long_lock_is_acquired_if_its_first_renewal_gets_no_response(self) -> None:
+        self.rig.fault(match="touch", stall_after=0)
+        driver = self.start_driver(TIMEOUT_MS)
+        self.assertEqual(driver.wait(driver.lock("l", ttl_ms=300_000)), "ok")
+        self.assertGreater(len(self.rig.requests("touch")), 1)
+
+
+@unittest.skipUnless(CAN_MOUNT, "another /etc/hosts takes a user namespace")
+class SilentAddress(Scenario):
+    def listen_silently(self, address: tuple[str, int]) -> None:
+        """Plays a machine that is off: once the queue of a listener is full, the kernel drops each SYN."""
+        self.addCleanup(socket.create_server(address, backlog=0).close)
+        self.addCleanup(socket.create_connection(address).close)
+
+    def replace_hosts(self, addresses: list[str]) -> list[str]:
+        """Returns the prefix of a command for which NAME has these addresses."""
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        hosts = Path(folder.name, "hosts")
+        hosts.write_text("".join(f"{address} {NAME}\n" for address in addresses))
+        prefix = ["unshare", "-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', str(hosts)]
+        resolved = subprocess.check_output([*prefix, "getent", "ahosts", NAME], text=True)
+        self.assertEqual([line.split()[0] for line in resolved.splitlines() if "STREAM" in line], addresses)
+        return prefix
+
+    def test_short_calls_reach_the_second_address_of_a_name(self) -> None:
+        silent, serving, port = "127.0.0.2", "127.0.0.3", free_ports(1)[0]
+        self.listen_silently((silent, port))
+        proxy = Proxy(port, self.rig.nodes[0].port, host=serving)
+        self.addCleanup(proxy.close)
+        proxy.add(Fault(**NO_DISCOVERY))
+        driver = self.start_driver(2000, f"http://{NAME}:{port}", self.replace_hosts([silent, serving]))
+        outcomes: list[str] = []
+        while outcomes[-3:] != ["ok"] * 3:  # On a busy machine, any one call may time out, or succeed by the luck of a race.
+            self.assertLess(len(outcomes), 15, outcomes)
+            outcomes.append(driver.wait(driver.propose({"op": "set", "key": "k", "value": 1})))
+        self.assertEqual(self.read("k"), 1)
+
+
+class SlowLink(Scenario):
+    def count_attempts(self) -> list[int]:
+        """Returns the number of attempts of each large write that has made any."""
+        return list(Counter(request["headers"]["idempotency-key"] for request in self.rig.requests("padding")).values())
+
+    def assert_applied_once(self, driver: Driver, writes: list[int]) -> None:
+        self.assertEqual(Counter(map(driver.wait, writes)), {"ok": len(writes)})
+        self.assertEqual(self.read("large"), len(writes))
+
+    def test_burst_of_large_writes_is_sent_about_once(self) -> None:
+        self.rig.fault(upload_rate=1_500_000, times=None)  # If 32 writes share it, none arrives within its first attempt.
+        driver = self.start_driver(TIMEOUT_MS)
+        self.assert_applied_once(driver, [driver.propose(build_large_write(150_000)) for _ in range(36)])
+        self.assertLess(sum(self.count_attempts()), 36 + 16)  # On a busy machine, some attempts time out anyway.
+
+    def test_large_writes_that_have_timed_out_together_do_not_retry_together(self) -> None:
+        self.rig.fault(match="padding", delay=1.05, status=504, forward=False, times=None)
+        driver = self.start_driver(PATIENT_MS)
+        writes = [driver.propose(build_large_write(150_000)) for _ in range(6)]
+        wait_for(lambda: max(self.count_attempts()) >= 3, "a write makes its third attempt")
+        self.assertLess(sum(attempts > 1 for attempts in self.count_attempts()), 6)
+        self.rig.clear()
+        self.assert_applied_once(driver, writes)
+
+    def test_other_calls_pass_large_writes_and_a_waiting_write_is_not_sent(self) -> None:
+        self.rig.fault(match="padding", hold=True, times=None)
+        driver = self.start_driver(PATIENT_MS)
+        held = [driver.propose(build_large_write(20_000)) for _ in range(140)]  # More than any client sends at once.
+        wait_for(lambda: len(self.rig.requests("padding")) >= 32, "the link is full")
+        others = [driver.propose({"op": "add", "key": "small", "by": 1}), driver.query({"op": "count"}), driver.lock("l", ttl_ms=60_000)]
+        self.assertEqual([driver.wait(call) for call in others], ["ok"] * 3)
+        self.assertRegex(driver.wait(driver.propose(build_large_write(900_000, "late"), timeout_ms=300)), "^rejected .*behind other calls")
+        self.rig.clear()
+        self.assert_applied_once(driver, held)
+        self.assertEqual(self.rig.requests("late"), [])
+
+
+def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
+    suite = unittest.TestSuite()
+    for client in CLIENTS:
+        for scenario in Scenario.__subclasses__():
+            if (scenario, client) != (SlowLink, "raftctl"):  # A client of the C library makes one call at a time.
+                suite.addTests(loader.loadTestsFromTestCase(type(f"{scenario.__name__}_{client}", (scenario,), {"client": client})))
+    return suite
+
+
+if __name__ == "__main__":
+    unittest.main()
