@@ -4,7 +4,7 @@ import re
 import unittest
 
 import manual
-from fleet import HOSTS, FleetTest, Writer
+from fleet import HOSTS, FleetTest
 
 # bash runs this first. It evaluates $ACTION just before the first command that begins with $STEP.
 HOOK = b"""set -o functrace
@@ -125,7 +125,6 @@ class MistakesTest(FleetTest):
         for word in "mkdir", "tee":
             self.follow("rare-failures", "The folder of secrets is lost", word)
         self.assert_refuses(self.machines["node1"], "raftd-node install -", "lacks: balancer", data=self.desk.read("node1.bundle"))
-        self.writer = Writer(self.desk)  # The first one has the settings of the lost folder.
         self.make_bundles("--name balancer")
         self.assertNotIn("restart", self.follow("running", "Install the bundles"))
         self.wait_for_certificates()
