@@ -30,13 +30,21 @@ static bool do_sources_differ(const struct process *first, const struct process 
     return *hashes[0] != '\0' && *hashes[1] != '\0' && strcmp(hashes[0], hashes[1]) != 0;
 }
 
+/* Returns true while the node is in the call that starts its first process. It learns of the new sources only when that
+ * returns. A query that goes on until then has begun earlier, and the new code has run no command yet. */
+static bool is_starting_first(const struct node *node) {
+    const struct service_program *program = node->service_program;
+    const struct process *first = program->runner.process;
+    return node_is_busy(node) && first->text == NULL && program->query_runner.query.responses > 0;
+}
+
 /* Checks that the node may begin a query in this process, or go on with one. */
 static void check_query_process(const struct process *process) {
     const struct service_program *program = process->member->node->service_program;
     const struct process *first = program->runner.process;
     if (process->is_second) {
-        ck_assert_msg(first == NULL || !do_sources_differ(first, process), "node %zu runs a query with other sources",
-                      process->member->at + 1);
+        ck_assert_msg(first == NULL || !do_sources_differ(first, process) || is_starting_first(process->member->node),
+                      "node %zu runs a query with other sources", process->member->at + 1);
     } else if (process->code.features.is_parallel && program->runner.query.responses == 0) {
         ck_assert_msg(program->query_runner.process == NULL && program->second.obstacle[0] != '\0',
                       "node %zu runs a query in its first process without a cause", process->member->at + 1);
