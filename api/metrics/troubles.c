@@ -152,7 +152,7 @@ void troubles_add_sample(struct troubles *troubles, const struct troubles_sample
                      sample->why_not_ready);
     /* Every client may see the status, so only the log has the reason. */
     record_condition(troubles, TROUBLE_TOKEN_FILE_INVALID, sample->now_ms, sample->is_token_file_invalid,
-                     "the file is invalid or unreadable, and the node could not start with it");
+                     "the file is invalid or unreadable");
     if (sample->now_ms >= troubles->next_minute_ms) {
         troubles->next_minute_ms = sample->now_ms + MINUTE_MS;
         check_free_space(troubles, sample);

@@ -289,10 +289,10 @@ groups:
         annotations:
           findings: token_file_invalid
           summary: "{{ $labels.instance }} cannot load its token file, so a revoked token may still work"
-          description: "Correct the error that its log names. Until then the node keeps its old tokens, and could not start again."
+          description: "Correct the error that its log names. Until then the node keeps its old tokens, and may fail to start again."
 
       # The next three rules look back 3 minutes, because a new leader has these metrics only from its second scrape on.
-      # Fires if a member has had other tokens than the rest for 10 minutes. Without a bundle, the difference counts as intended unless all members were seen with the same tokens within the last 30 days.
+      # Fires if a member has had other tokens than the rest for 10 minutes. Without a bundle, the difference counts as intended unless Prometheus has a record, at most 30 days old, of all members with the same tokens.
       - alert: RaftdTokensDiffer
         expr: |
           max by (job, member) (last_over_time(raftd_member_tokens_differ{job="raftd", host!=""}[3m])) == 1
