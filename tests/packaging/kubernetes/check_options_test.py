@@ -30,6 +30,7 @@ class DryRunTest(unittest.TestCase):
         self.assertEqual(check("RAFTD_TLS_OPTIONAL=true", "RAFTD_PREFER_HTTP2=true", scheme="https"), "")
         self.assertEqual(check("RAFTD_MAX_STATE_BYTES=60000GiB", "RAFTD_MAX_COMMAND_BYTES=64MiB", "RAFTD_MAX_TXN_OPS=500"), "")
         self.assertEqual(check(image=["RAFTD_MACHINE=exec:/mounted/service", "RAFTD_LISTEN=0.0.0.0:8001", "RAFTD_TLS_CERT=/mounted/tls.crt"]), "")
+        self.assertEqual(check(image=["TMPDIR=/mounted/tmp"]), "")
 
     def test_an_unknown_value_hides_only_errors_that_may_depend_on_it(self):
         unknown = "RAFTD_ELECTION_TIMEOUT=$(RAFTD_ELECTION_TIMEOUT)"

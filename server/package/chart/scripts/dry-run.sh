@@ -16,6 +16,7 @@ for variable; do
     fi
 done
 
+export TMPDIR=/tmp # The image may name a folder that only the nodes mount.
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 echo "admin a-token-of-the-dry-run" >"$folder/tokens"
