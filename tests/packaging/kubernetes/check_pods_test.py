@@ -4,7 +4,7 @@ import json
 import os
 
 from kubectl import wait_until
-from release import PREVIOUS_RELEASE, ReleaseTest, extract_chart
+from release import CHART, PREVIOUS_RELEASE, ReleaseTest, extract_chart
 
 # Debian's image, which has bash, but neither raftd, curl nor jq.
 WRONG_IMAGE = ["image.repository=pause", "image.tag=test"]
@@ -48,15 +48,16 @@ class CheckTest(ReleaseTest):
         self.assertIn("raftd:mistyped", self.follow_guide("kubectl events"))
 
     def test_the_guide_frees_a_quota_that_the_nodes_have_filled(self) -> None:
+        self.install("replicaCount=4")
         self.apply({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "quota"}, "spec": {"hard": {"pods": "4"}}})
         wait_until(lambda: self.get("resourcequota", "quota")["status"].get("used"), "the quota is in force")
-        self.install()
         writer = self.start_writer(self.client())
-        self.upgrade("replicaCount=5", options=["--no-hooks"])  # As if the new node had been quicker than the second Job.
-        wait_until(lambda: len(self.client().voters()) == 4, "one of the new nodes votes")
         self.assert_fails([*self.upgrade_arguments("replicaCount=3"), "--timeout", "15s"], "raftd-check")
         wait_until(lambda: '"raftd-check-' in self.follow_guide("kubectl events"), "the quota rejects the pod of the check")
-        self.follow_guide("component=node")
+        # The check refuses the first attempt, and the operator repeats all lines.
+        with self.assertRaisesRegex(AssertionError, "'soon'"):
+            self.follow_guide("create the pod again", chart=f"{CHART} --set env.RAFTD_HEARTBEAT=soon")
+        self.follow_guide("create the pod again")
         self.assertEqual((self.client().voters(), writer.find_lost(self.client())), ([1, 2, 3], []))
 
     def apply_template(self, repository: str = "raftd", tag: str = "latest", nodes: int = 3) -> None:
