@@ -155,10 +155,39 @@ class BundleTest(unittest.TestCase):
         self.assertEqual(manifests[0]["serial"], manifests[1]["serial"])
         self.assertNotEqual(manifests[0]["nonce"], manifests[1]["nonce"])
 
-    @unittest.skipUnless(manual.has_commit(manual.FIRST_WITH_BUNDLES), "the clone lacks the release 1.1.0")
-    def test_the_script_of_1_1_0_and_this_one_take_turns_in_a_folder(self):
+    def extract_released_script(self):
         released = self.work / "released"
         released.write_bytes(subprocess.check_output(["git", "show", f"{manual.FIRST_WITH_BUNDLES}:server/package/raftd-bundle"], cwd=ROOT))
+        return released
+
+    def create_own_authority(self, name, days, issuer=None):
+        """Writes NAME.key and NAME.pem to the folder."""
+        (self.folder / "extensions").write_text("basicConstraints = CA:TRUE\nsubjectKeyIdentifier = hash\n")
+        signer = f"-CA {issuer}.pem -CAkey {issuer}.key -set_serial 1" if issuer else f"-signkey {name}.key"
+        for command in (f"ecparam -name prime256v1 -genkey -out {name}.key", f"req -new -key {name}.key -subj /CN={name} -out request",
+                        f"x509 -req -in request -extfile extensions -days {days} {signer} -out {name}.pem"):
+            subprocess.run(["openssl", *command.split()], cwd=self.folder, check=True, capture_output=True)
+
+    @unittest.skipUnless(manual.has_commit(manual.FIRST_WITH_BUNDLES), "the clone lacks the release 1.1.0")
+    def test_standard_output_is_that_of_1_1_0(self):
+        outputs = []
+        for self.script in self.extract_released_script(), SCRIPT:
+            self.run_script("node1", "node2")
+            self.create_own_authority("ca", 100)  # It expires before the certificates.
+            outputs.append([self.run_script(argument) for argument in ("node3", "3=", *["--next-authority"] * 3)])
+        self.assertEqual(outputs[1], outputs[0])
+
+    def test_an_intermediate_authority_outlives_its_root(self):
+        self.run_script("node1", "node2")
+        self.create_own_authority("root", -1)
+        self.create_own_authority("ca", 1000, "root")
+        (self.folder / "ca.pem").write_text(self.read("ca.pem") + self.read("root.pem"))
+        self.run_script()
+        self.assertIn("state trusted", self.verify())
+
+    @unittest.skipUnless(manual.has_commit(manual.FIRST_WITH_BUNDLES), "the clone lacks the release 1.1.0")
+    def test_the_script_of_1_1_0_and_this_one_take_turns_in_a_folder(self):
+        released = self.extract_released_script()
         history = []
         for self.script, step in (released, 1), (SCRIPT, 2), (released, 3), (SCRIPT, 1):
             self.assertIn(f"Step {step} of 3", self.run_script("node1", "node2", "--next-authority"))
@@ -273,8 +302,8 @@ class BundleTest(unittest.TestCase):
         for step in 1, 2, 3:
             self.assert_rejects(2, f"The next one is: raftd-bundle --next-authority={step}", f"--next-authority={step % 3 + 1}")
             before = self.read_authorities()
-            output = self.run_script(f"--next-authority={step}")
-            self.assertEqual("only when it starts" in output, step != 2)
+            done = self.attempt(f"--next-authority={step}")
+            self.assertEqual((done.returncode, "only when it starts" in done.stderr), (0, step != 2))
             after = self.read_authorities()
             self.assertNotEqual(after, before)
             self.assertIn(f"Step {step} of 3", self.run_script("--next-authority", str(step)))
