@@ -263,6 +263,7 @@ would_join_as_new_member() {
 
 # A removed node must stay out, also after a reboot. It gets no more bundles, so it would accept revoked tokens.
 run_reset() {
+    local copy=
     if has_bundle; then load_installed_bundle; else load_environment "$options"; fi
     probe_own_node
     if has_data; then
@@ -272,12 +273,17 @@ run_reset() {
     if has_bundle && would_join_as_new_member; then
         systemctl disable --quiet raftd
     fi
-    ! has_data || move_data_aside
+    if has_data; then
+        move_data_aside
+        [[ -z $copy ]] || forget_membership "$copy"
+        probe_own_node
+    fi
     if ! has_bundle; then
         stop_unit # Without the options of a bundle, the node would create a cluster of its own.
         echo "The node has no data, and is stopped. Next: raftd-node install BUNDLE"
     elif systemctl is-enabled --quiet raftd; then
         restart_unit
+        record_first_identity
         echo "Node $own_id has no data, and waits for raftd-node create, restore or join."
     else
         stop_unit

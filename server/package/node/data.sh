@@ -11,18 +11,25 @@ is_directory_empty() {
 }
 
 # A node may join a cluster while no command runs, and cannot write to $etc. So the machine records the opposite: the
-# identity of the first data directory that its node has waited in. The file is empty until that node has started.
+# identity of the first data directory that its node has waited in.
 record_first_identity() {
-    [[ ! -e $first_identity || -s $first_identity ]] || cat "$data/identity" >"$first_identity" || true
+    [[ -e $first_identity ]] || install -m 600 "$data/identity" "$first_identity" || true
 }
 
 record_membership() {
-    rm -f "$first_identity"
+    ! has_bundle || truncate --size 0 "$first_identity" || true
 }
 
-# For a node without data: succeeds unless it still has its first directory, and so has never been in a cluster.
+# forget_membership DIRECTORY: the operator has given up the data in it. That of a waiting node does not count, since it
+# may only have stood in for a volume that is not mounted.
+forget_membership() {
+    read_facts raftd probe --data-dir "$1"
+    [[ ${node[state]} == stopped && -z ${node[cluster]} ]] || rm -f "$first_identity"
+}
+
+# For a node without data: succeeds unless it still has its first directory. Version 1.1.0 has left no record to go by.
 may_have_been_member() {
-    [[ ! -s $first_identity || $(<"$first_identity") != "$(cat "$data/identity" 2>/dev/null)" ]]
+    [[ -e $first_identity ]] && [[ ! -s $first_identity || $(<"$first_identity") != "$(cat "$data/identity" 2>/dev/null)" ]]
 }
 
 describe_copy() {

@@ -116,7 +116,9 @@ check_clock() {
 
 # The dry run does not verify the node's own certificate, but every other node will.
 check_certificate() {
-    read_facts raftd probe --certificate "$work/node.pem" --authorities "$work/trusted.pem"
+    local probe=(raftd probe --certificate "$work/node.pem" --authorities "$work/trusted.pem")
+    "${probe[@]}" &>/dev/null || return 0 # The raftd of 1.1.0 lacks this check.
+    read_facts "${probe[@]}"
     [[ ${node[state]} == trusted ]] ||
         fail "no node would accept the bundle's certificate, so nothing was changed: ${node[reason]}" \
             "This machine's clock shows $(date -u '+%F %T UTC'). If that is right, check the clock of your own computer, and replace" \
@@ -267,7 +269,6 @@ commit_files() {
 # both count until the end, and the manifest comes first, which keeps the older bundle out.
 write_files() {
     install -d -m 755 "$etc" "$record"
-    [[ -e $etc/node.pem ]] || has_bundle || has_data || stage_file root 600 "$first_identity" </dev/null
     stage_file root 600 "$record/digests" < <(cat "$record/digests" 2>/dev/null || true; print_digests)
     stage_file root 644 "$record/manifest" <"$work/manifest"
     stage_file root 644 "$record/nodes" <"$work/nodes"

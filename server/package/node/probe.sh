@@ -61,10 +61,13 @@ has_data() {
 }
 
 # Probes this machine's node again while its state is unknown, as it is for a moment after a start or a new certificate.
+# A silent node may only be busy, so it gets more time.
 probe_own_node_until_known() {
-    local deadline=$((SECONDS + progress_interval_s))
+    local began=$SECONDS timeout_s
     probe_own_node
-    while ! is_own_state_known && is_unit_active && ((SECONDS <= deadline)); do
+    while ! is_own_state_known && is_unit_active; do
+        if [[ ${own[state]} == unreachable ]]; then timeout_s=$stall_timeout_s; else timeout_s=$progress_interval_s; fi
+        ((SECONDS - began <= timeout_s)) || return 0
         sleep 0.25
         probe_own_node
     done

@@ -105,6 +105,39 @@ class MistakesTest(FleetTest):
             machine.mount_volume()
         self.wait_for_output(self.desk, "raftctl get color", "blue")
 
+    def test_create_does_not_ask_after_a_reset_that_has_moved_data(self):
+        node1, node2 = machines = self.create_idle_cluster("node1", "node2")
+
+        def reset_all():
+            for machine in machines:
+                machine.run("raftd-node reset --yes; rm -f /var/lib/raftd-backups/*")
+
+        for damage in "true", "systemctl stop raftd; echo damaged >/var/lib/raftd/identity":
+            node1.run(damage)
+            reset_all()
+            reset_all()
+            node1.run("raftd-node create")
+
+        # Node 1 joins by itself, and then its volume is missing.
+        node2.run("raftctl snapshot save raftd.snapshot")
+        reset_all()
+        node2.run("raftd-node restore raftd.snapshot")
+        for machine in machines:
+            machine.unmount_volume()
+        for damage in "true", "echo 0123456789abcdef >/etc/raftd/admin.token":  # The second hides that the node is empty.
+            node1.run(damage)
+            reset_all()
+            self.install("node1")
+            self.assert_refuses(node1, "raftd-node create", "may have been a member")
+
+    def test_create_waits_for_a_silent_member(self):
+        """The node goes on only once a probe has given up, and the next is due."""
+        node1, _ = self.create_idle_cluster("node1", "node2")
+        node1.write("hook", HOOK)
+        pid = node1.get_pid()
+        output = node1.run(f"kill -STOP {pid}; BASH_ENV=hook STEP='sleep 0.25' ACTION='kill -CONT {pid}' raftd-node create")
+        self.assertIn("no cluster is created", output)
+
     def test_create_asks_if_the_volume_has_covered_the_first_directory(self):
         node1, node2, node3 = self.prepare_machines()
         node1.run("cp -a /var/lib/raftd covered; raftd-node create")
@@ -120,12 +153,13 @@ class MistakesTest(FleetTest):
         self.make_bundles("node1 node2 node3 --name balancer --token write shop")
         self.desk.run("echo RAFTD_BACKUP_KEEP=3 >>options; faketime -f +9h raftd-bundle")
         self.create_cluster()
+        self.desk.run("raftd-bundle --token read reports")
+        self.install("node1", "node2")  # Node 3 misses a change.
         pids, tokens, options = self.list_pids(), self.desk.read("tokens"), self.desk.read("options")
         self.desk.run("mv ~/raftd-secrets ~/lost")
         for word in "mkdir", "tee":
             self.follow("rare-failures", "The folder of secrets is lost", word)
-        self.assert_refuses(self.machines["node1"], "raftd-node install -", "lacks: balancer", data=self.desk.read("node1.bundle"))
-        self.make_bundles("--name balancer")
+        self.assertEqual(self.desk.run("cat names"), "balancer")
         self.assertNotIn("restart", self.follow("running", "Install the bundles"))
         self.wait_for_certificates()
         self.change_authority(3)

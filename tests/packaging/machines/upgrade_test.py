@@ -19,13 +19,13 @@ class UpgradeTest(FleetTest):
             computer.run("sudo mkdir /opt/released; sudo tar -xf - -C /opt/released", data=scripts)
         self.desk.run(f"mkdir raftd-secrets; cd raftd-secrets; {RELEASED_BUNDLE} node1 node2 node3")
         self.install_with(RELEASED_NODE)
-        self.machines["node1"].run(f"{RELEASED_NODE} create")
 
     def install_with(self, command: str) -> None:
         for host, machine in self.machines.items():
             self.assertNotIn("restart", machine.run(f"{command} install -", data=self.desk.read(f"{host}.bundle")))
 
     def test_the_commands_of_both_releases_take_turns_without_a_restart(self) -> None:
+        self.machines["node1"].run(f"{RELEASED_NODE} create")
         self.writer = Writer(self.desk)
         pids = self.list_pids()
         self.install_with("raftd-node")
@@ -42,7 +42,19 @@ class UpgradeTest(FleetTest):
         self.assert_nothing_lost()
         self.assertEqual(self.list_pids(), pids)
 
-    def test_create_asks_on_a_member(self) -> None:
+    def test_create_does_not_ask_on_a_waiting_machine(self) -> None:
+        self.machines["node1"].run("raftd-node create")
+
+    def test_install_works_with_a_raftd_that_cannot_verify_certificates(self) -> None:
+        node1 = self.machines["node1"]
+        node1.write("/opt/raftd", f'#!/bin/sh\n[ "$4" != --authorities ] || exit 2\nexec {node1.run("command -v raftd")} "$@"\n'.encode())
+        self.make_bundles()
+        node1.run("chmod a+rx /opt/raftd; ln -s $(command -v raftd-node) /opt; /opt/raftd-node install -", data=self.desk.read("node1.bundle"))
+        self.assertEqual(node1.read("/etc/raftd/node.pem").decode().strip(), self.desk.run("tar -xOf node1.bundle node.pem"))
+
+    def test_create_asks_on_a_member_that_a_newer_command_has_seen(self) -> None:
+        self.machines["node1"].run(f"{RELEASED_NODE} create")
+        self.install(*HOSTS)
         for machine in self.machines.values():
             machine.unmount_volume()
         self.make_bundles()
