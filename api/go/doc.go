@@ -11,8 +11,9 @@
 // converts them. A number that is decoded into an interface becomes a
 // [json.Number], so that large integers stay exact. To send JSON that is
 // already encoded, or to get it undecoded, pass a [json.RawMessage]. A []byte is
-// rejected, and so is a string that is not UTF-8. Decoding keeps the members of
-// a map or struct that the JSON lacks, so decode into a new value.
+// rejected as a whole value, command or query; inside one, it becomes base64
+// text. A string that is not UTF-8 is rejected. Decoding keeps the members of a
+// map or struct that the JSON lacks, so decode into a new value.
 //
 // # Time
 //
