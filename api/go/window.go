@@ -76,8 +76,9 @@ func (p *place) await(s scope, d time.Duration) bool {
 	return s.acquire(waiting, d)
 }
 
-// recordAttempt adjusts the limit. A window of such attempts scales it towards
-// the target duration, but at most doubles it.
+// recordAttempt adjusts the limit. The round trip may be long although the link
+// is not full. So only failures lead below the initial limit, and from there it
+// recovers as long as writes take less than a whole first attempt.
 func (p *place) recordAttempt(duration time.Duration, succeeded bool) {
 	if p == nil {
 		return
@@ -85,20 +86,23 @@ func (p *place) recordAttempt(duration time.Duration, succeeded bool) {
 	w := p.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	change := p.size * (targetDuration.Seconds()/longer(duration, targetDuration/2).Seconds() - 1)
 	switch {
-	case duration < targetDuration:
-		if succeeded && w.demand > w.limit {
-			w.limit += change
+	case !succeeded:
+		if duration >= targetDuration {
+			w.limit = math.Max(math.Min(w.limit, w.demand)-p.size, 0)
 		}
-	case succeeded:
-		// The cluster may be slow, and not the link. So only failures lead below
-		// the initial limit.
-		w.limit = math.Max(w.limit+change, math.Min(w.limit, initialLimit))
-	default:
-		w.limit = math.Max(math.Min(w.limit, w.demand)-p.size, 0)
+	case w.limit < initialLimit:
+		w.limit += math.Max(p.change(duration, 2*targetDuration), 0)
+	case duration >= targetDuration || w.demand > w.limit:
+		w.limit = math.Max(w.limit+p.change(duration, targetDuration), initialLimit)
 	}
 	w.wakeAdmitted()
+}
+
+// change returns what an attempt adds to the limit. A window of such attempts
+// scales it towards the target duration, but at most doubles it.
+func (p *place) change(duration, target time.Duration) float64 {
+	return p.size * (target.Seconds()/longer(duration, target/2).Seconds() - 1)
 }
 
 // wakeAdmitted ends the wait of the writes that may begin. The caller holds w.mu.

@@ -33,6 +33,9 @@ func TestLimitFollowsTheAttempts(t *testing.T) {
 		{4, []attempts{{1, 2000, false}}, 3},
 		{20, []attempts{{20, 2000, false}}, 1},
 		{20, []attempts{{20, 2000, false}, {2, 10, true}}, 2},
+		{20, []attempts{{20, 2000, false}, {9, 1250, true}}, 5},
+		{20, []attempts{{20, 2000, false}, {9, 900, true}}, 8},
+		{20, []attempts{{3, 2000, false}, {9, 4000, true}}, 5},
 	} {
 		w := newWindow()
 		var places []*place

@@ -18,6 +18,14 @@ export function makePlace(body) {
   return size > LARGE_WRITE_BYTES ? { size } : undefined;
 }
 
+/**
+ * A window of such attempts scales the limit towards the target duration, but at most doubles it.
+ * @param {number} size @param {number} durationMs @param {number} targetMs
+ */
+function computeChange(size, durationMs, targetMs) {
+  return size * (targetMs / Math.max(durationMs, targetMs / 2) - 1);
+}
+
 /** The large writes of a client, oldest first. The first may begin an attempt, and so may those that end within the limit. */
 export class SendWindow {
   #limit = INITIAL_LIMIT_BYTES;
@@ -45,19 +53,18 @@ export class SendWindow {
   }
 
   /**
-   * Records an attempt. A window of such attempts scales the limit towards the target duration, but at most doubles it.
+   * Records an attempt. The round trip may be long although the link is not full. So only failures lead below the initial limit,
+   * and from there it recovers as long as writes take less than a whole first attempt.
    * @param {number} size @param {number} durationMs @param {boolean} hasSucceeded
    */
   adjustLimit(size, durationMs, hasSucceeded) {
     const demand = [...this.#places].reduce((sum, place) => sum + place.size, 0);
-    const change = size * (TARGET_MS / Math.max(durationMs, TARGET_MS / 2) - 1);
-    if (durationMs < TARGET_MS) {
-      if (hasSucceeded && demand > this.#limit) this.#limit += change;
-    } else if (hasSucceeded) {
-      // The cluster may be slow, and not the link. So only failures lead below the initial limit.
-      this.#limit = Math.max(this.#limit + change, Math.min(this.#limit, INITIAL_LIMIT_BYTES));
-    } else {
-      this.#limit = Math.max(Math.min(this.#limit, demand) - size, 0);
+    if (!hasSucceeded) {
+      if (durationMs >= TARGET_MS) this.#limit = Math.max(Math.min(this.#limit, demand) - size, 0);
+    } else if (this.#limit < INITIAL_LIMIT_BYTES) {
+      this.#limit += Math.max(computeChange(size, durationMs, 2 * TARGET_MS), 0);
+    } else if (durationMs >= TARGET_MS || demand > this.#limit) {
+      this.#limit = Math.max(this.#limit + computeChange(size, durationMs, TARGET_MS), INITIAL_LIMIT_BYTES);
     }
     this.#wakeAdmitted();
   }

@@ -17,6 +17,11 @@ INITIAL_LIMIT = 1024 * 1024  # Bytes.
 TARGET_DURATION = 1.0  # Seconds: half of a first attempt.
 
 
+def _compute_change(size: int, duration: float, target: float) -> float:
+    """A window of such attempts scales the limit towards the target duration, but at most doubles it."""
+    return size * (target / max(duration, target / 2) - 1)
+
+
 class Window:
     """The large writes of a client, oldest first. The first may begin an attempt, and so may those that end within the limit."""
 
@@ -47,17 +52,20 @@ class Window:
         return waiting.cancelled
 
     def adjust_limit(self, size: int, duration: float, succeeded: bool) -> None:
-        """Records an attempt. A window of such attempts scales the limit towards the target duration, but at most doubles it."""
+        """Records an attempt.
+
+        The round trip may be long although the link is not full. So only failures lead below the initial limit, and from there it
+        recovers as long as writes take less than a whole first attempt.
+        """
         with self._mutex:
             demand = sum(place.size for place in self._places)
-            change = size * (TARGET_DURATION / max(duration, TARGET_DURATION / 2) - 1)
-            if duration < TARGET_DURATION:
-                if succeeded and demand > self._limit:
-                    self._limit += change
-            elif succeeded:  # The cluster may be slow, and not the link. So only failures lead below the initial limit.
-                self._limit = max(self._limit + change, min(self._limit, INITIAL_LIMIT))
-            else:
-                self._limit = max(min(self._limit, demand) - size, 0)
+            if not succeeded:
+                if duration >= TARGET_DURATION:
+                    self._limit = max(min(self._limit, demand) - size, 0)
+            elif self._limit < INITIAL_LIMIT:
+                self._limit += max(_compute_change(size, duration, 2 * TARGET_DURATION), 0)
+            elif duration >= TARGET_DURATION or demand > self._limit:
+                self._limit = max(self._limit + _compute_change(size, duration, TARGET_DURATION), INITIAL_LIMIT)
             self._wake_admitted()
 
     def _wake_admitted(self) -> None:

@@ -30,6 +30,9 @@ class LimitTest(unittest.TestCase):
             (4, [(1, 2, False)], 3),
             (20, [(20, 2, False)], 1),
             (20, [(20, 2, False), (2, 0.01, True)], 2),
+            (20, [(20, 2, False), (9, 1.25, True)], 5),
+            (20, [(20, 2, False), (9, 0.9, True)], 8),
+            (20, [(3, 2, False), (9, 4, True)], 5),
         ]:
             with self.subTest(writes=writes, attempts=attempts):
                 window = Window(ThreadRuntime())

@@ -24,6 +24,9 @@ export const tests = {
       [4, [[1, 2000, false]], 3],
       [20, [[20, 2000, false]], 1],
       [20, [[20, 2000, false], [2, 10, true]], 2],
+      [20, [[20, 2000, false], [9, 1250, true]], 5],
+      [20, [[20, 2000, false], [9, 900, true]], 8],
+      [20, [[3, 2000, false], [9, 4000, true]], 5],
     ]) {
       const sendWindow = new SendWindow();
       const places = Array.from({ length: 20 }, () => ({ size: EIGHTH }));
