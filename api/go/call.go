@@ -17,7 +17,7 @@ type call struct {
 	// the idempotency key nor the state that an earlier request has read.
 	cluster *cluster
 
-	attemptLimit time.Duration // if not 0, the longest timeout of an attempt
+	attemptTimeout time.Duration // if 0, it grows with each round of the nodes
 }
 
 // A response is the body of a successful command or query.
@@ -128,7 +128,7 @@ func (c call) repeat(req *request, p *place, result any) (*response, error) {
 		}
 		return err
 	}
-	r := newRetry(c.scope, c.client.pool, c.budget, c.attemptLimit)
+	r := newRetry(c.scope, c.client.pool, c.budget, c.attemptTimeout)
 	for {
 		a, err := r.next()
 		if err != nil {

@@ -98,7 +98,7 @@ func (h *hold) keepRenewing() {
 	for pollUntil(h.renewing, untilDue) {
 		c := l.newCall(renewalContext{h.renewing, h}, h.left())
 		c.cluster = h.cluster
-		if owned, err := l.renew(c); !owned {
+		if owned, err := l.renew(c, false); !owned {
 			h.keyGone = err == nil
 			errors.As(err, &h.renewalErr)
 			return

@@ -47,8 +47,8 @@ func (l *lease) renewalInterval() time.Duration {
 	return l.ttl / 3
 }
 
-// attemptLimit is short, so that a frozen node leaves time to try the others.
-func (l *lease) attemptLimit() time.Duration {
+// attemptTimeout is short, so that a frozen node leaves time to try the others.
+func (l *lease) attemptTimeout() time.Duration {
 	return l.ttl / 6
 }
 
@@ -90,9 +90,15 @@ func (l *lease) create(c call, overwrite bool) (modified uint64, err error) {
 
 // renew reports whether the key still had the value. It sends no idempotency
 // key, so that a retry renews the key again.
-func (l *lease) renew(c call) (owned bool, err error) {
+//
+// The caller waits for the first renewal of a lock. With a long time to live,
+// that has the attempts of any other call, because a frozen node would use up
+// its timeout.
+func (l *lease) renew(c call, first bool) (owned bool, err error) {
 	c.queue = nil
-	c.attemptLimit = l.attemptLimit()
+	if !first || l.attemptTimeout() <= firstAttemptTimeout {
+		c.attemptTimeout = l.attemptTimeout()
+	}
 	sent := now()
 	var result txnResult
 	if err := c.proposeRepeatable(touchCommand(l.key, l.ttl).ifValue(l.value), &result); err != nil {
@@ -112,7 +118,7 @@ func (l *lease) delete() (owned bool, err error) {
 	}
 	c := l.newCall(context.Background(), shorter(l.ttl, l.client.timeout))
 	c.queue = l.client.releases
-	c.attemptLimit = shorter(l.attemptLimit(), firstAttemptTimeout)
+	c.attemptTimeout = shorter(l.attemptTimeout(), firstAttemptTimeout)
 	command := deleteCommand(l.key).ifValue(l.value)
 	var result txnResult
 	if l.unsettled != "" {

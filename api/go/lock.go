@@ -120,8 +120,8 @@ func (a *acquisition) try() (acquired bool, err error) {
 		return false, err
 	}
 	c.budget = newBudget(a.client.timeout)
-	for a.age() >= a.renewalInterval() {
-		if owned, err := a.renew(c); !owned {
+	for first := true; a.age() >= a.renewalInterval(); first = false {
+		if owned, err := a.renew(c, first); !owned {
 			return false, err
 		}
 	}

@@ -242,6 +242,27 @@ func TestRejectedRenewalLosesTheLock(t *testing.T) {
 	equal(t, "value", get(t, db, "l"), `"other"`)
 }
 
+func TestOnlyTheFirstRenewalOfALongLockHasShortAttempts(t *testing.T) {
+	r, db, _ := startNode(t)
+	lastHas := func(parameter string) bool {
+		renewals := r.requests("touch")
+		return strings.Contains(renewals[len(renewals)-1].Path, parameter)
+	}
+	r.fault(matching("touch"), holdRequest, always)
+	locked := start(func() error { return db.Lock(ctx, "l", doNothing, WithTTL(30*time.Second)) })
+	r.awaitRequests("touch", 1)
+	equal(t, "the first is short", lastHas("timeout=2000ms"), true)
+	suspend(10 * time.Second) // The first renewal is too slow, so the call makes a second.
+	r.do("clear")
+	check(t, receive(t, locked))
+	equal(t, "the second is long", lastHas("timeout=5000ms"), true)
+
+	h := holdLock(t, ctx, db, "l", WithTTL(60*time.Second))
+	suspend(20 * time.Second)
+	await(t, "a long attempt in the background", func() bool { return lastHas("timeout=10000ms") })
+	check(t, h.release())
+}
+
 func TestLossNamesARevokedToken(t *testing.T) {
 	r := startRig(t, object{"count": 1, "tokens": tokens})
 	h := holdLock(t, ctx, connect(t, Config{URLs: r.Proxied, Token: appToken}), "app/l", WithTTL(longTTL))

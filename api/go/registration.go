@@ -63,7 +63,7 @@ func (r *Registration) Close() error {
 func keepRegistered(ctx context.Context, l *lease) {
 	pause := newBudget(l.renewalInterval())
 	for pollUntil(ctx, pause.left) {
-		if owned, err := l.renew(l.newCall(ctx, l.ttl)); err == nil && !owned {
+		if owned, err := l.renew(l.newCall(ctx, l.ttl), false); err == nil && !owned {
 			l.create(l.newCall(ctx, l.client.timeout), false)
 		}
 		pause = newBudget(l.renewalInterval())

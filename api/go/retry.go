@@ -53,7 +53,7 @@ type retry struct {
 	scope        scope
 	pool         *pool
 	budget       budget
-	attemptLimit time.Duration // if not 0, the longest timeout of an attempt, and the longest pause
+	fixedTimeout time.Duration // if not 0, the timeout of each attempt and the longest pause
 
 	reserve    time.Duration
 	position   int
@@ -64,8 +64,8 @@ type retry struct {
 	cause      *failure      // the failure that best explains a timeout
 }
 
-func newRetry(s scope, p *pool, b budget, attemptLimit time.Duration) retry {
-	r := retry{scope: s, pool: p, budget: b, attemptLimit: attemptLimit, position: int(p.first.Load())}
+func newRetry(s scope, p *pool, b budget, fixedTimeout time.Duration) retry {
+	r := retry{scope: s, pool: p, budget: b, fixedTimeout: fixedTimeout, position: int(p.first.Load())}
 	r.reserve = shorter(r.left()/5, maxReserve)
 	return r
 }
@@ -88,9 +88,10 @@ func (r *retry) next() (attempt, *Error) {
 	if timeout <= 0 || r.scope.err() != nil {
 		return attempt{}, r.endError()
 	}
-	timeout = shorter(timeout, double(firstAttemptTimeout, r.failures/len(r.pool.nodes)))
-	if r.attemptLimit > 0 {
-		timeout = shorter(timeout, r.attemptLimit)
+	if r.fixedTimeout > 0 {
+		timeout = shorter(timeout, r.fixedTimeout)
+	} else {
+		timeout = shorter(timeout, double(firstAttemptTimeout, r.failures/len(r.pool.nodes)))
 	}
 	timeout = shorter(timeout, maxAttemptTimeout)
 	silence := timeout + longer(timeout/4, minGrace)
@@ -157,8 +158,8 @@ func (r *retry) advance(f *failure) time.Duration {
 		pause = longer(pause, r.retryAfter)
 		r.retryAfter = 0
 	}
-	if r.attemptLimit > 0 {
-		pause = shorter(pause, r.attemptLimit)
+	if r.fixedTimeout > 0 {
+		pause = shorter(pause, r.fixedTimeout)
 	}
 	return shorter(pause, r.budget.left())
 }

@@ -3,6 +3,7 @@ import { checkDuration } from "./arguments.js";
 import { makeSet } from "./commands.js";
 import { UnknownOutcome } from "./errors.js";
 import { makeRandomId, startStopwatch } from "./platform.js";
+import { FIRST_ATTEMPT_MS } from "./retry.js";
 import { requireResult } from "./transport.js";
 
 /** @typedef {import("./transport.js").Options} Options */
@@ -12,7 +13,7 @@ const TTL_MIN_MS = 1000;
 
 // Fractions of the TTL. Attempts are short, so that a frozen leader leaves time for the other nodes.
 export const RENEW_AFTER = 1 / 3;
-const ATTEMPT_LIMIT = 1 / 6;
+const ATTEMPT = 1 / 6;
 
 export class Lease {
   #transport;
@@ -62,13 +63,15 @@ export class Lease {
 
   /**
    * Returns whether the key still had the value, and any given version. Sends no idempotency key: each attempt must restart the TTL.
-   * @param {Options} options @param {number} [modified] @returns {Promise<boolean>}
+   * The caller waits for the first renewal of a lock. With a long TTL, that has the attempts of any other call, because a frozen
+   * node would use up its timeout.
+   * @param {Options & {isFirst?: boolean}} options @param {number} [modified] @returns {Promise<boolean>}
    */
-  async renew(options, modified) {
+  async renew({ isFirst, ...options }, modified) {
     const key = this.#key;
     const command = { op: "txn", if: [{ key, equals: this.#value, modified }], then: [{ op: "touch", key, ttl_ms: this.ttlMs }] };
-    const attemptLimitMs = this.ttlMs * ATTEMPT_LIMIT;
-    const { result, ageMs } = await this.#transport.post("/v1/propose", command, { ...options, role: "renewal", attemptLimitMs });
+    const attemptMs = isFirst && this.ttlMs * ATTEMPT > FIRST_ATTEMPT_MS ? undefined : this.ttlMs * ATTEMPT;
+    const { result, ageMs } = await this.#transport.post("/v1/propose", command, { ...options, role: "renewal", attemptMs });
     if (result.succeeded) this.ageMs = ageMs;
     return result.succeeded;
   }

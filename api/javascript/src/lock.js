@@ -89,7 +89,7 @@ export class Lock {
       for (;;) {
         const fence = await this.#lease.create(options);
         // A retry repeats the first result, even if the key has expired since. Only a renewal proves that the lock is held.
-        if (fence !== undefined && (await this.#lease.renew(options, fence))) return fence;
+        if (fence !== undefined && (await this.#lease.renew({ ...options, isFirst: true }, fence))) return fence;
 
         const leftMs = this.#waitMs - waitedMs();
         if (leftMs > 0 && !(await this.#transport.contenders.wait(ticket, leftMs, options.signal))) throw this.#makeConflict();

@@ -26,7 +26,7 @@ export class Retry {
   #node;
   #hasStarted = false;
   #timeoutMs;
-  #attemptLimitMs;
+  #fixedAttemptMs;
   #elapsedMs = startStopwatch();
   #failures = 0;
   #badCertificates = 0;
@@ -37,12 +37,12 @@ export class Retry {
   /** The time that the node gets for the present attempt. */
   attemptMs = 0;
 
-  /** @param {Nodes} nodes @param {number} timeoutMs @param {number} attemptLimitMs Limits each attempt and pause. */
-  constructor(nodes, timeoutMs, attemptLimitMs = Infinity) {
+  /** @param {Nodes} nodes @param {number} timeoutMs @param {number} [fixedAttemptMs] Also limits the pauses. */
+  constructor(nodes, timeoutMs, fixedAttemptMs) {
     this.#nodes = nodes;
     this.#node = nodes.preferred;
     this.#timeoutMs = timeoutMs;
-    this.#attemptLimitMs = attemptLimitMs;
+    this.#fixedAttemptMs = fixedAttemptMs;
   }
 
   get url() {
@@ -52,7 +52,7 @@ export class Retry {
   /** Returns half of the time left, or `Infinity` if the first attempt ends before that anyway. */
   chooseHedgeDelayMs() {
     const delayMs = Math.max(this.leftMs / 2, HEDGE_DELAY_MIN_MS);
-    return delayMs < Math.min(FIRST_ATTEMPT_MS, this.#attemptLimitMs, this.leftMs) ? delayMs : Infinity;
+    return this.#fixedAttemptMs === undefined && delayMs < Math.min(FIRST_ATTEMPT_MS, this.leftMs) ? delayMs : Infinity;
   }
 
   /**
@@ -62,14 +62,13 @@ export class Retry {
   makeHedge(includesPresent) {
     const { urls } = this.#nodes;
     const others = [...urls.slice(this.#node + 1), ...urls.slice(0, this.#node)];
-    const nodes = { urls: includesPresent || others.length === 0 ? [...others, this.url] : others, preferred: 0 };
-    return new Retry(nodes, this.leftMs, this.#attemptLimitMs);
+    return new Retry({ urls: includesPresent || others.length === 0 ? [...others, this.url] : others, preferred: 0 }, this.leftMs);
   }
 
   beginAttempt() {
     if (!this.#hasStarted) this.#node = this.#nodes.preferred; // Other calls may have left a failed node while this one was queued.
     this.#hasStarted = true;
-    const ms = Math.min(FIRST_ATTEMPT_MS * 2 ** this.#round, this.#attemptLimitMs);
+    const ms = this.#fixedAttemptMs ?? FIRST_ATTEMPT_MS * 2 ** this.#round;
     this.attemptMs = Math.max(1, Math.ceil(Math.min(ms, this.leftMs, ATTEMPT_MAX_MS)));
   }
 
@@ -129,7 +128,7 @@ export class Retry {
     this.#retryAfterMs = Math.max(this.#retryAfterMs, failure.retryAfterMs);
     this.#failures++;
     const retryAfterMs = this.#failures % count === 0 ? this.#retryAfterMs : 0;
-    const pauseMs = Math.min(Math.max(backoffMs, retryAfterMs), this.#attemptLimitMs);
+    const pauseMs = Math.min(Math.max(backoffMs, retryAfterMs), this.#fixedAttemptMs ?? Infinity);
     const leftMs = this.leftMs;
     await sleep(Math.min(pauseMs, leftMs), signal);
     signal.throwIfAborted();

@@ -14,7 +14,7 @@ from ._transport import Queue, Request, Transport, build_write
 
 # Fractions of the time to live. Attempts are short, so that a frozen node leaves time to try the others.
 RENEW_AFTER = 1 / 3
-ATTEMPT_LIMIT = 1 / 6
+ATTEMPT_TIMEOUT = 1 / 6
 
 
 class Lease(ABC):
@@ -75,10 +75,15 @@ class Lease(ABC):
         self._unsettled = None
         return response.index if created else None
 
-    async def _renew(self, timeout: float, scope: Scope) -> bool:
-        """Returns whether the key still had the value. Sends no idempotency key, so that a retry renews it again."""
+    async def _renew(self, timeout: float, scope: Scope, *, first: bool = False) -> bool:
+        """Returns whether the key still had the value. Sends no idempotency key, so that a retry renews it again.
+
+        The caller waits for the `first` renewal of a lock. With a long time to live, that has the attempts of any other call,
+        because a frozen node would use up its timeout.
+        """
         command = self._build_if_owned({"op": "touch", "key": self.key, **encode_ttl(self._ttl)})
-        retry = Retry(self._transport.rotation, timeout, self._ttl * ATTEMPT_LIMIT)
+        attempt_timeout = self._ttl * ATTEMPT_TIMEOUT
+        retry = Retry(self._transport.rotation, timeout, None if first and attempt_timeout > FIRST_TIMEOUT else attempt_timeout)
         sent = read_clock()
         response = await self._transport.call(Request("/v1/propose", encode_json(command), queue=None), retry, scope)
         if response.result["succeeded"]:
@@ -97,7 +102,7 @@ class Lease(ABC):
         """Returns whether the key still had the value. Has its own scope, because it also runs while the client closes."""
         command = self._build_if_owned({"op": "delete", "key": self.key, "quiet": True})
         timeout = min(self._ttl, self._timeout)  # A key that is not deleted expires.
-        retry = Retry(self._transport.rotation, timeout, min(self._ttl * ATTEMPT_LIMIT, FIRST_TIMEOUT))
+        retry = Retry(self._transport.rotation, timeout, min(self._ttl * ATTEMPT_TIMEOUT, FIRST_TIMEOUT))
 
         async def send(idempotency_key: str | None) -> bool:
             response = await self._transport.call(build_write(command, idempotency_key, "releases"), retry, Scope())

@@ -101,9 +101,11 @@ class LockLease(Lease):
             return False
         self.fence = fence
         deadline = time.monotonic() + self._timeout
+        first = True
         while self._measure_age() >= RENEW_AFTER:
-            if not await self._renew(deadline - time.monotonic(), self._transport.scope):
+            if not await self._renew(deadline - time.monotonic(), self._transport.scope, first=first):
                 return False
+            first = False
         return True
 
     async def _wait_for_change(self, modified: int, deadline: float) -> None:

@@ -88,14 +88,14 @@ class Attempt:
 class Retry:
     """The attempts of one call. Their timeout doubles with each round of the nodes.
 
-    `attempt_limit` limits that timeout, and also the pauses.
+    `attempt_timeout` fixes it instead, and also limits the pauses.
     """
 
-    def __init__(self, rotation: Rotation, timeout: float, attempt_limit: float = math.inf) -> None:
+    def __init__(self, rotation: Rotation, timeout: float, attempt_timeout: float | None = None) -> None:
         self._rotation = rotation
         self._position = rotation.position
         self._deadline = read_clock() + timeout  # After a long suspension, a retry could find its idempotency key expired.
-        self.attempt_limit = attempt_limit
+        self._attempt_timeout = attempt_timeout
         self._started = False
         self._failures = 0
         self._retry_after = 0.0
@@ -114,7 +114,7 @@ class Retry:
         """Returns half of the time left, or infinity if the first attempt ends before that anyway."""
         left = self.left
         delay = max(left / 2, MIN_HEDGE_DELAY)
-        return delay if delay < min(FIRST_TIMEOUT, self.attempt_limit, left) else math.inf
+        return delay if self._attempt_timeout is None and delay < min(FIRST_TIMEOUT, left) else math.inf
 
     def begin_attempt(self) -> Attempt:
         """Returns the next attempt, or raises Unavailable if no time is left."""
@@ -124,7 +124,7 @@ class Retry:
         if not self._started:  # Other calls may have left a failed node while this one was queued.
             self._started, self._position = True, self._rotation.position
         rounds = min(self._failures // len(self._rotation.nodes), 10)
-        timeout = min(FIRST_TIMEOUT * 2**rounds, self.attempt_limit, MAX_TIMEOUT, left)
+        timeout = min(self._attempt_timeout or FIRST_TIMEOUT * 2**rounds, MAX_TIMEOUT, left)
         grace = max(timeout / 4, MIN_GRACE)
         extended = min(MAX_TIMEOUT, left)
         return Attempt(self.node, math.ceil(timeout * 1000), math.ceil(extended * 1000), timeout + grace, time.monotonic() + left + grace)
@@ -149,7 +149,7 @@ class Retry:
         pause = choose_pause(self._failures)
         if self._failures % count == 0:
             pause, self._retry_after = max(pause, self._retry_after), 0
-        return min(pause, self.attempt_limit, self.left)
+        return min(pause, self._attempt_timeout or math.inf, self.left)
 
     def renew(self, timeout: float) -> None:
         """Starts over at the present node, after a stream has worked there."""

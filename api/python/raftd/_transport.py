@@ -244,7 +244,7 @@ class Transport:
             return None
         call.hedged = True
         rotation = self.rotation.start_after(silent, include=call.overdue)  # Perhaps only the connection is dead.
-        retry = Retry(rotation, regular.left, regular.attempt_limit)
+        retry = Retry(rotation, regular.left)
         if silent in rotation.nodes:
             self.pool.retire(silent)
         outcome = await self._repeat(call, retry)

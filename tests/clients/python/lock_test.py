@@ -48,6 +48,21 @@ class LockTest(ClientTest):
             self.assertNotIn("idempotency-key", request["headers"])
             self.assertIn("timeout=1500ms", request["path"])
 
+    def test_only_the_first_renewal_of_a_long_lock_has_short_attempts(self) -> None:
+        self.rig.fault(match="touch", hold=True, times=None)
+        with mock.patch("raftd._lease.read_clock", return_value=0) as clock:
+            acquired = start(self.db.lock, "l", ttl=60)
+            self.wait_requests("touch")
+            clock.return_value = 21  # The first renewal is too slow, so the call makes a second.
+            self.rig.clear()
+            with acquired():
+                paths = [request["path"] for request in self.rig.requests("touch")]
+                self.assertIn("timeout=2000ms", paths[0])
+                self.assertIn("timeout=10000ms", paths[-1])
+                clock.return_value = 42
+                self.wait_requests("touch", len(paths) + 1)
+                self.assertIn("timeout=10000ms", self.rig.requests("touch")[-1]["path"])
+
     def test_retry_after_does_not_cost_the_lock(self):
         with mock.patch("raftd._lease.read_clock", return_value=0) as clock, self.db.lock("l", ttl=9):
             self.rig.fault(**problem(429, "overloaded", match="touch", headers={"Retry-After": "60"}))

@@ -57,6 +57,13 @@ export const tests = {
     }
   },
 
+  async "only the first renewal of a long lock has short attempts"({ db, requests }) {
+    const lock = await hold(db, "l", { ttlMs: 13_500 });
+    await waitFor(async () => parameter((await requests("touch")).at(-1), "timeout") === "2250ms");
+    await lock.release();
+    equal(parameter((await requests("touch"))[0], "timeout"), "2000ms");
+  },
+
   async "on a silent connection, the loss is signalled before the next holder starts"({ db, direct, rig }) {
     const lock = await hold(db, "l", { ttlMs: 6000 });
     await rig("fault", { match: "touch", hold: true, forward: false, times: null });
