@@ -1,5 +1,6 @@
 """Poor networks that every client must survive. Each scenario runs once for each driver; driver.py describes those."""
 
+import shutil
 import socket
 import subprocess
 import tempfile
@@ -18,7 +19,8 @@ NAME = "db.test"
 TIMEOUT_MS = 30_000  # The default of all clients.
 PATIENT_MS = 600_000  # Outlasts every scenario.
 NO_DISCOVERY: dict = {"match": "GET /v1/cluster", "status": 403, "forward": False, "times": None}  # Keeps raftctl at the proxy.
-CAN_MOUNT = subprocess.run(["unshare", "-rm", "mount", "--bind", "/etc/hosts", "/etc/hosts"], check=False, capture_output=True).returncode == 0
+CAN_MOUNT = shutil.which("unshare") is not None and subprocess.run(
+    ["unshare", "-rm", "mount", "--bind", "/etc/hosts", "/etc/hosts"], check=False, capture_output=True).returncode == 0
 
 
 def build_large_write(size: int, counter: str = "large") -> object:
