@@ -2,6 +2,7 @@ package raftd
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"time"
@@ -19,7 +20,7 @@ func dialHost(ctx context.Context, network, hostPort string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	addresses, err := net.DefaultResolver.LookupHost(ctx, host)
+	addresses, err := lookupHost(ctx, host)
 	if err != nil {
 		return nil, err
 	}
@@ -28,10 +29,27 @@ func dialHost(ctx context.Context, network, hostPort string) (net.Conn, error) {
 	})
 }
 
+// lookupHost returns the addresses of a host. Unlike with the resolver's
+// LookupHost, concurrent calls share a query.
+func lookupHost(ctx context.Context, host string) ([]string, error) {
+	ips, err := net.DefaultResolver.LookupIPAddr(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	addresses := make([]string, len(ips))
+	for i, ip := range ips {
+		addresses[i] = ip.String()
+	}
+	return addresses, nil
+}
+
 // dialFirst returns the first connection to any of the addresses, or else the
 // first error. It dials the next address after a failure or dialDelay, and keeps
 // waiting for the earlier ones.
 func dialFirst(ctx context.Context, addresses []string, dial func(context.Context, string) (net.Conn, error)) (net.Conn, error) {
+	if len(addresses) == 0 { // The resolver reports no error for some names that it rejects.
+		return nil, errors.New("the name has no address")
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	conns, errs := make(chan net.Conn), make(chan error, len(addresses))

@@ -49,3 +49,8 @@ func TestDialFailsWhenAllAddressesHaveFailed(t *testing.T) {
 	_, err := dialFirst(ctx, []string{"a", "b"}, func(context.Context, string) (net.Conn, error) { return nil, errCaller })
 	equal(t, "error", err, errCaller)
 }
+
+func TestDialFailsWithoutAddresses(t *testing.T) {
+	_, err := dialFirst(ctx, alternateFamilies(nil), nil)
+	equal(t, "there is an error", err != nil, true)
+}
