@@ -179,21 +179,27 @@ size_t ledger_find_equal_entry(const struct world *world, size_t index) {
 
 /* -- The final checks -- */
 
-/* Attributes an entry whose result no client received to an equal request with an open outcome. */
+/* Attributes an entry whose result no client received to an equal request with an open outcome. Anyone may have sent an
+ * entry without a user, so it prefers a request without one: a user's may be the only one that explains a later entry. */
 static void attribute_entry(struct world *world, size_t index) {
     const struct record *record = &world->ledger.records[index];
     const struct invocation *rejected = NULL;
+    struct invocation *open = NULL;
     for (size_t i = 0; i < world->invocation_count && world->invocations[i]->committed < index; i++) {
         struct invocation *invocation = world->invocations[i];
         if (invocation->matched || invocation->method != record->method ||
             !bytes_equal(invocation->request, record->request) || !ledger_may_have_sent(world, invocation, index)) {
             continue;
         }
-        if (invocation->outcome == OUTCOME_OPEN) {
-            invocation->matched = true;
-            return;
+        if (invocation->outcome != OUTCOME_OPEN) {
+            rejected = invocation;
+        } else if (open == NULL || (open->caller.user != MODEL_NOBODY && invocation->caller.user == MODEL_NOBODY)) {
+            open = invocation;
         }
-        rejected = invocation;
+    }
+    if (open != NULL) {
+        open->matched = true;
+        return;
     }
     if (record->method == METHOD_COMPACT && world->simulation->had_quota) {
         return; /* The leader's own. */
