@@ -56,6 +56,7 @@ START_TEST(damaged_record_counts_as_none) {
         {"format 1\n", NODES},
         {"serial 17", NODES},
         {"serial -1\n", NODES},
+        {"serial  -1\n", NODES},
         {"serial 1234567890123456\n", NODES},
         {MANIFEST, ""},
         {MANIFEST, "1\n"},

@@ -179,6 +179,7 @@ START_TEST(member_without_a_bundle_counts_only_as_an_unlisted_voter) {
     ck_assert_uint_eq(count_findings(), 0);
     give_bundle(1, 100, (const char *const[]){"db1", "db2", NULL});
     says(expect_only("not_in_bundle", 3, CHECKUP_WARNING)->command, "raftd-bundle 3=node3.test:8001");
+    assert_begins(finding_of("not_in_bundle")->evidence, "it has no bundle; that of node 1 has the serial 100");
     checkup->survey.members[2].is_voter = false;
     ck_assert_uint_eq(count_findings(), 0);
     give_tokens(3, 'b');
@@ -194,6 +195,7 @@ START_TEST(invalid_parts_of_a_response_count_as_absent) {
         "{\"tokens\":{\"count\":2,\"digest\":\"short\"},\"bundle\":7}",
         "{\"tokens\":[],\"bundle\":{\"serial\":5,\"nodes\":{}}}",
         "{\"bundle\":{\"serial\":5,\"nodes\":[]}}",
+        "{\"bundle\":{\"nodes\":[{\"id\":1,\"host\":\"db1\"}]}}",
         "{\"bundle\":{\"serial\":5,\"nodes\":[{\"host\":\"db1\"}]}}",
         "{\"bundle\":{\"serial\":5,\"nodes\":[{\"id\":1,\"host\":\"db1; reboot\"}]}}",
         "{\"bundle\":{\"serial\":5,\"nodes\":[{\"id\":1,\"host\":\"-v\"}]}}",
@@ -201,7 +203,8 @@ START_TEST(invalid_parts_of_a_response_count_as_absent) {
     for (size_t i = 0; i < sizeof responses / sizeof responses[0]; i++) {
         struct settings settings;
         settings_parse(json_span_of(responses[i]), &settings);
-        ck_assert_msg(settings.tokens.count == 0 && settings.bundle.serial == 0, "%s", responses[i]);
+        ck_assert_msg(settings.tokens.count == 0 && settings.bundle.serial == 0 && settings.bundle.node_count == 0, "%s",
+                      responses[i]);
         ck_assert_uint_eq(settings.changed_ago_ms, UINT64_MAX);
     }
 }

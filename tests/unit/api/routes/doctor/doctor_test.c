@@ -157,15 +157,19 @@ START_TEST(who_is_awaited_is_asked_too_and_may_be_in_a_cluster_that_serves) {
 }
 END_TEST
 
-START_TEST(who_refuses_the_token_of_this_node_is_told_as_that) {
+static struct tokens *open_tokens(const char *text) {
     char path[] = "/tmp/raftd-doctor-XXXXXX";
-    static const char text[] = "peer another-token\n";
     int descriptor = mkstemp(path);
-    ck_assert_int_eq((int)write(descriptor, text, sizeof text - 1), (int)sizeof text - 1);
+    ck_assert_int_eq((int)write(descriptor, text, strlen(text)), (int)strlen(text));
     close(descriptor);
     struct tokens_message message;
     struct tokens *tokens = tokens_open(path, &message);
     unlink(path);
+    return tokens;
+}
+
+START_TEST(who_refuses_the_token_of_this_node_is_told_as_that) {
+    struct tokens *tokens = open_tokens("peer another-token\n");
     struct two_nodes pair = begin_with_tokens(tokens);
     struct reply reply = ask_doctor(pair.first);
     ck_assert_msg(has(&reply, "\"code\":\"refused\",\"node\":2,"), "%s", reply.body);
@@ -173,6 +177,43 @@ START_TEST(who_refuses_the_token_of_this_node_is_told_as_that) {
     reply_free(&reply);
     end(&pair);
     tokens_close(tokens);
+}
+END_TEST
+
+static bool has_metric(struct harness *harness, const char *text) {
+    struct reply reply = get(harness, "/metrics");
+    const bool is_found = has(&reply, text);
+    reply_free(&reply);
+    return is_found;
+}
+
+static bool reports_other_tokens(void *harness) {
+    return has_metric(harness, "raftd_member_tokens_differ{member=\"2\",host=\"\"} 1");
+}
+
+START_TEST(tokens_of_the_members_that_respond_are_compared) {
+    struct tokens *own = open_tokens("peer p-1\n");
+    struct tokens *other = open_tokens("peer p-1\nwrite revoked\n");
+    struct two_nodes pair = begin_with_tokens(other);
+    tokens_make_optional(own);
+    pair.first->api->options.tokens = own;
+    peers_set_token(pair.first->peers, "p-1");
+    struct reply reply = ask_doctor(pair.first);
+    ck_assert_msg(has(&reply, "\"code\":\"tokens_differ\",\"node\":2,"), "%s", reply.body);
+    reply_free(&reply);
+
+    struct node_status *status = &pair.first->node->status;
+    status->role = NODE_LEADER;
+    harness_until(pair.first, reports_other_tokens, pair.first);
+    ck_assert(!has_metric(pair.first, "member=\"3\""));
+    status->role = NODE_FOLLOWER;
+    ck_assert(!has_metric(pair.first, "raftd_tokens_agree"));
+    status->role = NODE_LEADER;
+    status->raft.hard_state.term++; /* The result is from an earlier leadership. */
+    ck_assert(!has_metric(pair.first, "raftd_tokens_agree"));
+    end(&pair);
+    tokens_close(own);
+    tokens_close(other);
 }
 END_TEST
 
@@ -350,6 +391,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_stranger_at_a_members_address_is_told);
     tcase_add_test(tcase, who_is_awaited_is_asked_too_and_may_be_in_a_cluster_that_serves);
     tcase_add_test(tcase, who_refuses_the_token_of_this_node_is_told_as_that);
+    tcase_add_test(tcase, tokens_of_the_members_that_respond_are_compared);
     tcase_add_test(tcase, nobody_is_asked_by_a_node_that_is_alone);
     tcase_add_test(tcase, whose_disk_stalled_is_asked_when_leaders_hand_over_again_and_again);
     tcase_add_test(tcase, a_node_that_waits_is_told_with_its_reason);
