@@ -23,7 +23,7 @@ void settings_read(const struct api *api, struct settings *out_settings) {
     int64_t installed_s;
     if (service_detect_bundle(&service) &&
         bundle_record_read(BUNDLE_RECORD_DIRECTORY, &out_settings->bundle, &installed_s)) {
-        /* A clock that was set back must not make the installation look recent for long. */
+        /* If the clock was set back, the installation must not count as recent until the clock catches up. */
         const int64_t age_s = llabs((int64_t)(now_us(CLOCK_REALTIME) / 1000000) - installed_s);
         out_settings->changed_ago_ms = MIN(out_settings->changed_ago_ms, (uint64_t)age_s * 1000);
     }

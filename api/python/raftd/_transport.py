@@ -189,7 +189,7 @@ class Transport:
     async def _run_call(self, call: Call, retry: Retry, scope: Scope) -> Response:
         try:
             with scope.on_cancel(call.race.abort):
-                outcome = await call.race.run(lambda: self._repeat(call, retry, call.place), lambda: self._hedge(call, retry),
+                outcome = await call.race.run(lambda: self._repeat(call, retry, call.place), lambda: self._hedge(call, retry.left),
                                               retry.choose_hedge_delay())
         except Rejected as error:
             if call.unknown and "Idempotency-Key" in call.request.headers:
@@ -202,7 +202,7 @@ class Transport:
     async def _repeat(self, call: Call, retry: Retry, place: Place | None = None) -> Outcome:
         def on_overdue() -> bool:
             call.overdue = True
-            return call.race.start_hedge(lambda: self._hedge(call, retry))
+            return call.race.start_hedge(lambda: self._hedge(call, retry.left))
 
         scope = call.race.retries
         suspects: set[Node] = set()  # A query may just be slow, so their streams move only once another node has served it.
@@ -238,13 +238,13 @@ class Transport:
             if place:  # The window may have shrunk.
                 await place.wait(retry, scope)
 
-    async def _hedge(self, call: Call, regular: Retry) -> Outcome | None:
+    async def _hedge(self, call: Call, timeout: float) -> Outcome | None:
         """Tries the other nodes if the call is waiting for one. That counts as failed only if another responds first."""
         if (silent := call.awaited) is None:
             return None
         call.hedged = True
         rotation = self.rotation.start_after(silent, include=call.overdue)  # Perhaps only the connection is dead.
-        retry = Retry(rotation, regular.left)
+        retry = Retry(rotation, timeout)
         if silent in rotation.nodes:
             self.pool.retire(silent)
         outcome = await self._repeat(call, retry)
