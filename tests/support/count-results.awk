@@ -41,6 +41,9 @@ match($0, /skipped ['"].*['"]$/) { add_skip(substr($0, RSTART + 9, RLENGTH - 10)
         add_unexplained_skips($3)
 }
 
+# JUnit, whose passes and skips tests/clients/java/report/Reporter.java prints as a shell script does.
+/^\[ +[0-9]+ (tests|containers) failed +\]$/ { has_count = 1; failed += $2 }
+
 # Shell scripts.
 /^ok [0-9]+: / { checks++ }
 
