@@ -180,7 +180,8 @@ THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),
 # One queue keeps the cores busy. The archives with the longest tests come first.
 slow_archives := api storage machine server
 archive_units := $(foreach a,$(slow_archives) $(filter-out $(slow_archives),$(ARCHIVES)),$($(a)_tests))
-archive-units: $(archive_units)
+# UNITS='server/sessions storage/record' selects the programs whose paths below tests/unit begin so.
+archive-units: $(if $(UNITS),$(filter $(addprefix $(BUILD)/tests/unit/,$(addsuffix %,$(UNITS))),$(archive_units)),$(archive_units))
 	@tests/run-units $^
 
 # `make test` omits the long programs, and runs others in a short form. `make test-full` adds both kinds in full.
@@ -284,9 +285,11 @@ mutants: | $(SETUP)-test ## check that the simulator finds planted bugs: NAMES= 
 	@tests/simulation/mutants/run $(NAMES)
 
 .PHONY: mutate
-mutate: | $(SETUP)-mutate ## remove conditions of changed C code, and list those that make test does not miss: SINCE=REV COUNT=24 SEED=
-	@$(UNLESS_DRY) . tests/support/debian-python.sh && \
-	    python3 -B tests/mutate/run '$(or $(SINCE),HEAD)' $(if $(COUNT),--count $(COUNT)) $(if $(SEED),--seed $(SEED))
+mutate_option = $(if $($(1)),--$(2) '$(subst ','\'',$(value $(1)))')
+mutate: | $(SETUP)-mutate ## generate small bugs in C code, and list those that the tests miss: SINCE=main or FILES=server/raft
+	@$(UNLESS_DRY) . tests/support/debian-python.sh && exec python3 -B tests/mutate/run $(FILES) $(call mutate_option,SINCE,since) \
+	    $(call mutate_option,SURVIVORS,survivors) $(call mutate_option,MATCH,match) $(call mutate_option,COUNT,count) $(call mutate_option,SEED,seed) \
+	    $(call mutate_option,TARGETS,targets) $(call mutate_option,SANITIZE,sanitize) $(call mutate_option,JOBS,jobs)
 
 test-long: ## run the tests that take minutes each: long runs of real nodes, power failures, growth, fuzzing, coverage
 	@$(UNLESS_DRY) MAKE='$(MAKE)' tests/summarize tests/run-long

@@ -1,7 +1,7 @@
-/* Stands before each source that has mutants (conditions.py), so that one build serves for all of them.
+/* Stands before each source that has mutants (mutants.py), so that one build serves for all of them.
  *
- * MUTANT is the number of the condition to remove. MUTANT_REACHED names a file with one byte for each condition, which is
- * set when the condition makes a difference. */
+ * MUTANT is the number of the active mutant. MUTANT_REACHED names a file with one byte for each mutant, which is set when
+ * the mutant could make a difference. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -23,10 +23,31 @@ __attribute__((constructor)) static void mutant_read_environment(void) {
     }
 }
 
-/* Returns `forced` if this is the condition to remove, and otherwise its real value. */
-static inline int mutant_switch(long number, int forced, int value) {
-    if (value != forced && mutant_reached != MAP_FAILED) {
+static inline int mutant_is_active(long number, int differs) {
+    if (mutant_reached != MAP_FAILED && differs) {
         mutant_reached[number] = 1;
     }
-    return number == mutant_number ? forced : value;
+    return __builtin_expect(number == mutant_number, 0);
 }
+
+static inline int mutant_condition(long number, int forced, int value) {
+    return mutant_is_active(number, value != forced) ? forced : value;
+}
+
+/* Adding 0 promotes a bit-field, which __auto_type rejects. */
+#define MUTANT_BOUND(number, original, moved, left, right)                                                                 \
+    __extension__({                                                                                                        \
+        __auto_type left_##number = left + 0;                                                                              \
+        __auto_type right_##number = right + 0;                                                                            \
+        mutant_is_active(number, left_##number == right_##number) ? left_##number moved right_##number                     \
+                                                                  : left_##number original right_##number;                 \
+    })
+
+/* The right operand is skipped if the left one is true for ||, or false for &&. */
+#define MUTANT_LOGIC(number, is_or, left, right)                                                                           \
+    __extension__({                                                                                                        \
+        const int left_##number = !!left;                                                                                  \
+        left_##number == (is_or ^ mutant_is_active(number, 1)) ? left_##number : !!right;                                  \
+    })
+
+#define MUTANT_OPERAND(number, error, operand) (operand + (mutant_is_active(number, 1) ? error : 0))
