@@ -58,6 +58,7 @@ $(BUILD)/raftctl: $(CTL_SOURCES:%.c=$(BUILD)/%.o) $(uses_raftctl:%=$(LIB)/lib%.a
 # Builds in subfolders have their own dependency files, and may be writing them.
 -include $(filter-out $(addsuffix %,$(dir $(wildcard $(BUILD)/*/flags))),$(shell find $(BUILD) -name '*.d' 2>/dev/null))
 
+##@ Build
 .PHONY: all
 all: $(BUILD)/raftd $(BUILD)/raftctl ## build raftd and raftctl (the default)
 
@@ -73,6 +74,7 @@ include server/make/clients.mk
 # An image is built without the tests.
 -include tests/tests.mk
 
+##@ Edit
 .PHONY: compile_commands.json
 compile_commands.json: $(BUILD)/include/raftd/machine.h ## write the compilation database, for clangd and other tools
 	@$(UNLESS_DRY) $(MAKE) --no-print-directory -n -B V=1 objects preloads | server/make/compile-commands '$(CC)' >$@
@@ -88,19 +90,21 @@ check-reference: all | $(SETUP)-test ## check that the generated tables match th
 site: | $(SETUP)-site ## build the manual as a web site, in build/site; a broken link fails
 	@PYTHONPATH=docs/site PYTHONDONTWRITEBYTECODE=1 mkdocs build --config-file docs/site/mkdocs.yml --site-dir $(abspath $(BUILD))/site
 
+##@ Build
 .PHONY: clean format check-format help
 clean: ## remove everything that was built
 	rm -rf build
 
 C_FILES = $(shell git ls-files '*.c' '*.h')
 CLANG_FORMAT := $(or $(shell command -v clang-format-14),clang-format)
+##@ Edit
 format: ## lay out all C files by .clang-format
 	$(CLANG_FORMAT) -i $(C_FILES)
 
 check-format: ## check the layout of C files
 	$(CLANG_FORMAT) --dry-run -Werror $(C_FILES)
 
-help: ## show this list
-	@sed -n 's/^\([a-z0-9_.-]*\):[^#]*## /\1\t/p' $(filter Makefile %.mk,$(MAKEFILE_LIST)) | sort | awk -F '\t' '{ printf "  make %-21s %s\n", $$1, $$2 }'
-	@echo
+help:
+	@awk -v first='all cluster format install test test-full' -f server/make/help.awk $(filter Makefile %.mk,$(MAKEFILE_LIST))
+	@echo Variables
 	@echo '  V=1  CC=clang  CFLAGS=-g  SANITIZE=address,undefined|thread  WERROR=1  BUILD=folder  PREFIX= DESTDIR=  FUZZ_SECONDS=60'

@@ -101,6 +101,7 @@ stories := $(wildcard tests/raft/scenarios/*.txt)
 story_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/raft/scenarios/runner/*.c tests/raft/thesis/cluster*.c))
 $(BUILD)/scenarios: $(story_objects) $(uses_raft:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^
+##@ Test
 .PHONY: scenarios
 scenarios: $(BUILD)/scenarios ## run the stories of tests/raft/scenarios; REWRITE=1 updates them
 	@tests/summarize sh -c 'tests/run-test raft/scenarios/runner/check-table tests/raft/scenarios/runner/check-table && \
@@ -120,6 +121,7 @@ $(BUILD)/tests/crash/calls.so: $(patsubst %,tests/crash/%.c,calls inject journal
 	$(call say,link)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -fPIC -fvisibility=default -shared -o $@ $(filter %.c,$^) -ldl
 $(BUILD)/tests/crash/leave: $(patsubst %,$(BUILD)/tests/crash/%.o,leave replay) $(LIB)/libbase.a
 	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^
+##@ Search for bugs
 .PHONY: crash crash-once
 crash: ## power failures at every write, and failing system calls: SEEDS=10
 	@CRASH_REOPENS=1 $(MAKE) --no-print-directory crash-once
@@ -147,6 +149,7 @@ $(BUILD)/linear: $(BUILD)/tests/support/linear/main.o $(LIB)/liblinear.a $(LIB)/
 	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^ -lcjson -lm
 $(BUILD)/tests/support/linear/timeline.o: tests/support/linear/timeline.html
 $(BUILD)/tests/support/linear/history_file.o: | $(SETUP)-test
+##@ Build
 .PHONY: linear unit-linear
 linear: $(BUILD)/linear ## build the linearizability checker: build/linear FILE
 unit-linear: $(linear_tests) $(BUILD)/linear
@@ -198,6 +201,7 @@ long-units: $(long_units) $(shortened_units)
 	@tests/run-units $^
 
 other-units: unit-thesis unit-linear
+##@ Test
 # tests/run-all names these three parts, the first one as quick-units and long-units.
 units: ## run all unit tests; SANITIZE= builds them with sanitizers
 	@$(UNLESS_DRY) tests/summarize $(MAKE) --no-print-directory archive-units unit-crash other-units
@@ -215,6 +219,7 @@ preloads: $(PRELOADS) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/support/clien
 cluster-tests: all preloads linear ## run the tests that start real processes: CLUSTER_TESTS='tls failover' runs some
 	@tests/run-cluster-tests $(BUILD)/raftd $(BUILD)/tests/cluster $(CLUSTER_TESTS)
 
+##@ Search for bugs
 # Exit code 77 means that the test is skipped.
 .PHONY: production-faults
 production-faults: all linear $(BUILD)/tests/cluster/hold_sync.so | $(SETUP)-faults ## inject faults into a cluster with host names, TLS and a balancer: FAULT_MINUTES=30
@@ -230,6 +235,7 @@ quick-programs: linear simulate-program $(BUILD)/scenarios $(FUZZERS:%=$(BUILD)/
 crash-programs: $(crash_tests)
 thread-programs: $(THREAD_TESTS:%.c=$(BUILD)/%)
 
+##@ Test
 .PHONY: test test-full runner-tests sanitized-tests soak test-long test-all
 test: | $(SETUP)-test ## run the unit tests, some seeds and some real clusters: three minutes on two cores
 	@$(UNLESS_DRY) MAKE='$(MAKE)' tests/summarize tests/run-all quick
@@ -247,6 +253,7 @@ sanitized-tests: ## run the unit tests with sanitizers
 	$(MAKE) -k --no-print-directory BUILD=build/thread SANITIZE=thread thread-units || status=1; \
 	exit $$status'
 
+##@ Test other platforms
 .PHONY: tarball-tests
 tarball-tests: | $(SETUP)-test $(SETUP)-tarball ## run the real clusters of make test with the tarball's programs, or CLUSTER_TESTS='tls failover'
 	@$(UNLESS_DRY) MAKE='$(MAKE)' tests/summarize tests/run-all tarball
@@ -259,6 +266,7 @@ other-debian: ## build and test under the other release of Debian, in a folder m
 arm64: ## build for arm64, and run the unit tests and a cluster in an emulator: needs root
 	@.ci/debian trixie-arm64 tests/packaging/platforms/arm64
 
+##@ Search for bugs
 soak: $(BUILD)/tests/raft/thesis/random_cluster_test $(patsubst %,$(BUILD)/tests/unit/server/node/%_test,turn/node_random turn/node_member_random membership/discovery) $(properties_test) ## random clusters of consensus cores and properties of state machines, many seeds: SEEDS=10000
 	RAFT_SEEDS=$(or $(SEEDS),10000) $(BUILD)/tests/raft/thesis/random_cluster_test
 	CLUSTER_SEEDS=$(or $(SEEDS),1000) $(BUILD)/tests/unit/server/node/turn/node_random_test
@@ -266,14 +274,17 @@ soak: $(BUILD)/tests/raft/thesis/random_cluster_test $(patsubst %,$(BUILD)/tests
 	CK_FORK=no CLUSTER_SEEDS=$(or $(SEEDS),1000) $(BUILD)/tests/unit/server/node/membership/discovery_test
 	MACHINE_SEEDS=$(or $(SEEDS),1000) $(properties_test)
 
+##@ Build
 .PHONY: simulate simulate-program simulate-seeds simulate-regressions
 simulate-program: $(BUILD)/simulate ## build the simulator
+##@ Test
 simulate-seeds: simulate-program ## test the simulator, and run some fixed seeds: SEEDS=40
 	@$(run_test) simulation tests/simulation/run-tests $(BUILD)/simulate $(or $(SEEDS),40)
 simulate-regressions: simulate-program ## run the seeds that once failed, from tests/simulation/seeds.txt
 	@awk '{ sub(/ *#.*/, "") } NF { print "simulation/seeds.txt:" NR, "$(BUILD)/simulate --quiet", $$0 }' tests/simulation/seeds.txt | \
 	    tests/summarize xargs -L 1 tests/run-test
 
+##@ Search for bugs
 simulate: simulate-program ## simulate whole clusters with faults, new ones each time: SEED= SEEDS=200 STEPS=400 MACHINE=all
 	$(BUILD)/simulate --machine $(or $(MACHINE),all) --seed $(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom))) --seeds $(or $(SEEDS),200) --steps $(or $(STEPS),400) $(QUIET)
 
@@ -281,32 +292,37 @@ simulate: simulate-program ## simulate whole clusters with faults, new ones each
 .PHONY: check-mutants mutants
 check-mutants:
 	@$(run_test) simulation/mutants tests/simulation/mutants/run --check
-mutants: | $(SETUP)-test ## check that the simulator finds planted bugs: NAMES= MUTANT_SEEDS=2000
+##@ Test the tests
+mutants: | $(SETUP)-test ## apply the stored patches of tests/simulation/mutants, known bugs that the simulator must find: NAMES= MUTANT_SEEDS=2000
 	@tests/simulation/mutants/run $(NAMES)
 
 .PHONY: mutate
 mutate_option = $(if $($(1)),--$(2) '$(subst ','\'',$(value $(1)))')
-mutate: | $(SETUP)-mutate ## generate small bugs in C code, and list those that the tests miss: SINCE=main or FILES=server/raft
+mutate: | $(SETUP)-mutate ## generate new small bugs in C code, and list those that the tests miss: SINCE=main or FILES=server/raft
 	@$(UNLESS_DRY) . tests/support/debian-python.sh && exec python3 -B tests/mutate/run $(FILES) $(call mutate_option,SINCE,since) \
 	    $(call mutate_option,SURVIVORS,survivors) $(call mutate_option,MATCH,match) $(call mutate_option,COUNT,count) $(call mutate_option,SEED,seed) \
 	    $(call mutate_option,TARGETS,targets) $(call mutate_option,SANITIZE,sanitize) $(call mutate_option,JOBS,jobs)
 
+##@ Search for bugs
 test-long: ## run the tests that take minutes each: long runs of real nodes, power failures, growth, fuzzing, coverage
 	@$(UNLESS_DRY) MAKE='$(MAKE)' tests/summarize tests/run-long
 
-test-all: ## run test-full, test-long, sanitizers, new seeds, mutants, containers, upgrades, clients and the browser
+test-all: ## run test-full, test-long, sanitizers, new seeds, make mutants, containers, upgrades, clients and the browser
 	@$(UNLESS_DRY) MAKE='$(MAKE)' tests/summarize tests/run-long all
 
+##@ Test
 .PHONY: client-tests
 client-tests: all | $(SETUP)-clients ## test the clients for Python, JavaScript and Go, and their packages (CLIENTS=go-newest)
 	@RAFTD=$(BUILD)/raftd tests/clients/run $(CLIENTS)
 
+##@ Test other platforms
 .PHONY: kubernetes-test
 kubernetes-test: all ## run unmodified kube-apiservers on raftd, and the manifest and the Helm chart on real pods; needs root and micromamba, and takes about an hour
 	@KUBERNETES=$$(tests/packaging/kubernetes/build) && export KUBERNETES RAFTD=$(abspath $(BUILD)/raftd) && \
 		python3 -B tests/packaging/kubernetes/apiserver_test.py && python3 -B tests/packaging/kubernetes/switch_test.py && \
 		tests/packaging/kubernetes/pods
 
+##@ Search for bugs
 # Runs five real nodes with injected faults, and a busy service, under ThreadSanitizer and then AddressSanitizer, which checks for leaks.
 .PHONY: sanitized-faults
 sanitized-faults: preloads linear ## run five nodes under faults with sanitizers: SANITIZED_SECONDS=60
@@ -317,6 +333,7 @@ sanitized-faults: preloads linear ## run five nodes under faults with sanitizers
 # Coverage by file and module, from the unit tests, the dissertation's rules, the corpora and the cluster tests. gcc builds them without
 # optimization.
 COVERAGE := build/coverage
+##@ Test the tests
 .PHONY: coverage
 coverage: ## show what the tests run of each file: build/coverage/index.html
 	@.ci/setup coverage
@@ -332,4 +349,5 @@ test_objects := $(foreach r,$(ARCHIVES),$($(r)_tests:=.o) $($(r)_helpers)) $(the
     $(crash_tests:=.o) $(crash_calls) $(crash_helpers) $(linear_tests:=.o) $(BUILD)/tests/support/linear/main.o $(simulation_objects) $(load_objects) \
     $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/fuzz/*.c)) $(BUILD)/tests/support/client/hammer.o $(BUILD)/tests/crash/leave.o $(cluster_object)
 unlinked: $(ARCHIVES:%=$(LIB)/lib%.a) $(patsubst %.c,$(BUILD)/%.o,$(TOP_SOURCES) $(CTL_SOURCES))
+##@ Build
 objects: all libraries $(LIB)/liblinear.a $(test_objects) $(PRELOADS) $(TEST_MACHINES) ## compile everything, tests included, and run nothing

@@ -1,4 +1,5 @@
 # The packages of the clients for Python and JavaScript. Each is built from a copy, so that the tools leave nothing in the tree.
+##@ Install and release
 .PHONY: dist-clients dist-python dist-javascript
 dist-clients: dist-python dist-javascript ## write the packages of both clients to build/dist (DIST=)
 

@@ -1,6 +1,7 @@
 # Installation, the Debian package, container images and trial certificates.
 .PHONY: certs
 CERTS ?= certs
+##@ Build
 certs: ## write a certificate authority and three nodes' certificates to certs (CERTS=), to try TLS
 	@.ci/setup certs
 	server/certs.sh $(CERTS)
@@ -61,6 +62,7 @@ install-python:
 	install -D -m 644 -t $(DATA_DIR)/python/raftd/machine api/python/raftd/machine/*.py
 	echo $(PREFIX)/share/raftd/python | install -D -m 644 /dev/stdin $(DESTDIR)$(PYTHON_SITE)/raftd.pth
 
+##@ Install and release
 install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries install-python install-node-commands ## install programs, libraries, headers and manuals below PREFIX (/usr/local) and DESTDIR
 	install -d $(BIN_DIR) $(INCLUDE_DIR) $(DOC_DIR) $(MAN_DIR)/man8 $(MAN_DIR)/man1 $(COMPLETION_DIR) $(UNIT_DIR)
 	install -m 755 $(BUILD)/raftd $(BIN_DIR)/raftd

@@ -82,6 +82,7 @@ endif
 endif
 $(BUILD)/place: ;
 
+##@ Build
 .PHONY: libraries install-libraries uninstall-libraries
 libraries: $(foreach l,$(LIBRARIES),$(BUILD)/libraries/$(l).so.$(abi_$(l)) $(BUILD)/libraries/$(l).a $(BUILD)/man3/$(l)/.made $(headers_$(l):%=$(INSTALLED)/%)) $(INSTALLED)/machine.h ## libraft, libraftclient and libraftd, shared and static, with their manual
 

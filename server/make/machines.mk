@@ -18,6 +18,7 @@ $(BUILD)/machines/sqlite.so: $(SQLITE_MACHINE) $(wildcard server/machine/sqlite/
 all: $(BUILD)/machines/sqlite.so
 EXAMPLE_MACHINES := $(patsubst server/machine/examples/%.c,$(BUILD)/machines/%.so,$(wildcard server/machine/examples/*.c)) $(BUILD)/machines/sqlite.so
 
+##@ Build
 .PHONY: machines
 machines: $(EXAMPLE_MACHINES) ## build the example state machines, build/machines/NAME.so
 .PHONY: new-machine

@@ -41,6 +41,7 @@ portable-files: $(PORTABLE_FILES)
 
 TARBALL_ROOT = build/tarball/$(DIST_NAME)
 IS_DEBIAN_12 = $(filter debian-12,$(shell . /etc/os-release && echo "$$ID-$$VERSION_ID"))
+##@ Install and release
 tarball: deb ## build the tarball, build/raftd_VERSION_ARCHITECTURE.tar.gz; its files stay in build/tarball
 	rm -rf build/tarball
 	dpkg-deb -x build/$(DIST_NAME).deb build/deb/root

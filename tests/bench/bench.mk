@@ -14,6 +14,7 @@ peer_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/bench/peers/*.c))
 $(BUILD)/libraft-map: $(peer_objects)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lraft -luv
 
+##@ Measure
 # If the package of a system cannot be installed, the benchmark skips that system and reports it.
 .PHONY: bench bench-page bench-smoke figures profile
 bench: all $(BUILD)/load ## measure raftd beside etcd: BENCH=writes,reads,... BENCH_SECONDS=5 BENCH_ROUNDS=3 (tests/bench/README.md)

@@ -49,12 +49,14 @@ fuzz-$(1): $(BUILD)/tests/fuzz/$(1)_fuzz
 endef
 $(foreach f,$(FUZZERS),$(eval $(call fuzzer,$(f))))
 
+##@ Test
 corpora: $(FUZZERS:%=$(BUILD)/tests/fuzz/%_replay) ## replay the fuzzers' corpora
 	@printf '%s\n' $(FUZZERS) | tests/summarize xargs -I @ tests/run-test fuzz/@ $(BUILD)/tests/fuzz/@_replay tests/fuzz/corpus/@
 
 .PHONY: fuzz fuzzers fuzz-programs
 fuzz-programs: $(FUZZERS:%=$(BUILD)/tests/fuzz/%_fuzz)
 fuzzers: $(FUZZERS:%=fuzz-%)
+##@ Search for bugs
 fuzz: ## run each fuzz target for FUZZ_SECONDS (60); FUZZ_RUNS=N: the same N inputs every time
 	@.ci/setup fuzz || true
 	@$(MAKE) --no-print-directory CC=clang BUILD=$(FUZZ_BUILD) SANITIZE=fuzzer-no-link,address,undefined $(FUZZ_GOAL)

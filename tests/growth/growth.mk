@@ -13,6 +13,7 @@ $(counted_raftd): $(growth_meter)
 
 growth_tools := $(growth_meter) $(permission_tables) $(BUILD)/tests/cluster/drift_clock.so
 run_growth = RAFTD=$(1) TEST_LIBRARIES=$(BUILD)/tests/cluster python3 -B tests/cluster/growth_test.py
+##@ Search for bugs
 .PHONY: growth
 growth: $(counted_raftd) $(growth_tools) ## raise each size of each call to its limit, and count the work and the memory
 	GROWTH_LONG=1 $(call run_growth,$<)
