@@ -79,7 +79,7 @@ public final class Json {
      * mutable, and in the order of the text. A number without a declared type is a {@code Long} if it is written as an
      * integer that fits one, and otherwise a {@code BigDecimal}.
      *
-     * <p>Only {@code float} and {@code double} round. As any other number, one with over 10,000 digits does not fit.
+     * <p>Only {@code float} and {@code double} round. The other types of numbers take at most 10,000 digits.
      *
      * @param <T> the type of the result
      * @param type the class of the result
