@@ -17,6 +17,16 @@ public sealed class RejectedException extends RaftdException permits ConflictExc
         this.refusal = refusal;
     }
 
+    private RejectedException(RejectedException original) {
+        super(original.code(), original.status(), original.getMessage(), original.getCause());
+        refusal = original.refusal;
+    }
+
+    /** Returns the same error with the stack of the current thread, for a reason that many callers receive. */
+    final RejectedException copy() {
+        return new RejectedException(this);
+    }
+
     /**
      * Returns the reason that the handler of a service gave for rejecting a command or query.
      *

@@ -1,0 +1,82 @@
+package raftd;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import raftd.Call.Response;
+
+/** Sends the operations of {@code hashmap} whose results need an interpretation. */
+final class Keys {
+    /**
+     * A key as a read has found it.
+     *
+     * @param expires whether the key has a time to live
+     */
+    record Found(Entry entry, boolean expires) {}
+
+    private Keys() {}
+
+    /** Reads a key. Returns empty if it is absent. */
+    static Optional<Found> read(Call call, String key, boolean stale) {
+        Json result = call.query(Operations.get(key), stale).result();
+        if (!result.isTrue("found")) {
+            return Optional.empty();
+        }
+        Entry entry = parseEntry(key, result).orElseThrow(Keys::unexpectedResult);
+        return Optional.of(new Found(entry, result.get("expires_ms").isPresent()));
+    }
+
+    /** Reads all pages of a prefix. */
+    static List<Entry> list(Call call, String prefix, boolean stale) {
+        List<Entry> entries = new ArrayList<>();
+        String after = null;
+        while (true) {
+            Json page = call.query(Operations.list(prefix, after), stale).result();
+            List<Json> items = page.get("entries").orElseThrow(Keys::unexpectedResult).elements();
+            for (Json item : items) {
+                Optional<Entry> entry = item.string("key").flatMap(key -> parseEntry(key, item));
+                entries.add(entry.orElseThrow(Keys::unexpectedResult));
+            }
+            if (items.isEmpty() || !page.isTrue("more")) {
+                return Collections.unmodifiableList(entries);
+            }
+            after = entries.get(entries.size() - 1).key();
+        }
+    }
+
+    /** Applies a command if its key has a version. Returns its log index, or empty if the key has another version. */
+    static OptionalLong proposeIf(Call call, Map<String, Object> command, long version, String idempotencyKey) {
+        Response response = call.propose(Operations.ifVersion(command, version), idempotencyKey);
+        return Operations.hasSucceeded(response) ? OptionalLong.of(response.index()) : OptionalLong.empty();
+    }
+
+    /** Returns the error for a key that lacks the required version. */
+    static ConflictException conflict(String key, long version) {
+        String problem = version == 0 ? " exists" : " does not have the version " + version;
+        return new ConflictException("the key " + JsonWriter.quote(key) + problem);
+    }
+
+    /** Returns a member of a command's result, which must be an integer. */
+    static long requireNumber(Response response, String member) {
+        return response.result().number(member).orElseThrow(() -> new ResultOmittedException("wrong_type",
+                "the command was applied at index " + response.index() + ", but its result has no integer " + member));
+    }
+
+    /** Returns the entry that an object describes, or empty if that lacks a member. */
+    static Optional<Entry> parseEntry(String key, Json object) {
+        long modified = object.number("modified").orElse(0);
+        return object.get("value").filter(value -> modified > 0).map(value -> new Entry(key, value, modified));
+    }
+
+    /** Returns the decoded value, or empty if there is no entry or its value is JSON's null. */
+    static <T> Optional<T> decodeValue(Optional<Entry> entry, Class<T> type) {
+        return entry.map(Entry::value).filter(value -> !value.isNull()).map(value -> value.decode(type));
+    }
+
+    private static RejectedException unexpectedResult() {
+        return new RejectedException("wrong_type", 0, "the result is not one of the state machine hashmap", null);
+    }
+}

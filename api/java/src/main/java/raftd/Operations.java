@@ -1,0 +1,100 @@
+package raftd;
+
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Builds the commands and queries of the state machine {@code hashmap}. A time to live of null means none. */
+final class Operations {
+    /** The largest page of a list that a node serves. */
+    private static final int PAGE_SIZE = 1000;
+
+    private Operations() {}
+
+    static Map<String, Object> get(String key) {
+        Map<String, Object> query = newOperation("get", "key", key);
+        query.put("meta", true);
+        return query;
+    }
+
+    /** Returns the query for the page after a key, or for the first page if that is null. */
+    static Map<String, Object> list(String prefix, String after) {
+        Map<String, Object> query = newOperation("list", "prefix", prefix);
+        if (after != null) {
+            query.put("after", after);
+        }
+        query.put("limit", PAGE_SIZE);
+        query.put("meta", true);
+        return query;
+    }
+
+    static Map<String, Object> set(String key, Object value, Duration ttl) {
+        Map<String, Object> command = newOperation("set", "key", key);
+        command.put("value", value);
+        return withTtl(command, ttl);
+    }
+
+    static Map<String, Object> add(String key, long by, Duration ttl) {
+        Map<String, Object> command = newOperation("add", "key", key);
+        command.put("by", by);
+        return withTtl(command, ttl);
+    }
+
+    static Map<String, Object> touch(String key, Duration ttl) {
+        return withTtl(newOperation("touch", "key", key), ttl);
+    }
+
+    static Map<String, Object> delete(String key) {
+        Map<String, Object> command = newOperation("delete", "key", key);
+        command.put("quiet", true);
+        return command;
+    }
+
+    static Map<String, Object> deletePrefix(String prefix) {
+        return newOperation("delete", "prefix", prefix);
+    }
+
+    /**
+     * Returns a transaction that runs a command if its key has a version. 0 stands for an absent key.
+     *
+     * <p>A failed condition of {@code set} would return the old value, and the cluster keeps no large result for a
+     * retry.
+     */
+    static Map<String, Object> ifVersion(Map<String, Object> command, long version) {
+        return version == 0 ? onlyIf(command, "absent", true) : onlyIf(command, "modified", version);
+    }
+
+    /** Returns a transaction that runs a command if its key has a value. */
+    static Map<String, Object> ifValue(Map<String, Object> command, Json value) {
+        return onlyIf(command, "equals", value);
+    }
+
+    /** Returns whether the condition of a transaction has held. */
+    static boolean hasSucceeded(Call.Response response) {
+        return response.result().isTrue("succeeded");
+    }
+
+    private static Map<String, Object> onlyIf(Map<String, Object> command, String test, Object operand) {
+        Map<String, Object> condition = new LinkedHashMap<>();
+        condition.put("key", command.get("key"));
+        condition.put(test, operand);
+        Map<String, Object> transaction = newOperation("txn", "if", List.of(condition));
+        transaction.put("then", List.of(command));
+        return transaction;
+    }
+
+    private static Map<String, Object> newOperation(String name, String member, Object value) {
+        Map<String, Object> operation = new LinkedHashMap<>();
+        operation.put("op", name);
+        operation.put(member, value);
+        return operation;
+    }
+
+    private static Map<String, Object> withTtl(Map<String, Object> command, Duration ttl) {
+        if (ttl != null) {
+            command.put("ttl_ms", ttl.toMillis());
+        }
+        return command;
+    }
+}

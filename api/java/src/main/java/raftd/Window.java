@@ -1,0 +1,107 @@
+package raftd;
+
+import java.time.Duration;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+
+/**
+ * Limits the bytes of large writes in progress to what the link carries in about a second. If more shared a slow link,
+ * all would time out together, and begin again. The other clients have the same rules.
+ *
+ * <p>The oldest write may begin an attempt, and so may those that end within the limit.
+ */
+final class Window {
+    /** The size in bytes up to which a write is not limited. */
+    static final int LARGE_WRITE = 16 << 10;
+
+    static final int INITIAL_LIMIT = 1 << 20;
+
+    private static final double TARGET_SECONDS = 1; // Half of a first attempt.
+
+    private final Set<Place> places = new LinkedHashSet<>(); // The oldest first. Guarded by this.
+    private double limit = INITIAL_LIMIT; // In bytes. Guarded by this.
+    private double demand; // The sum of the places' sizes. Guarded by this.
+
+    /** Returns the last place, which the caller must leave. */
+    synchronized Place join(int size) {
+        Place place = new Place(size);
+        places.add(place);
+        demand += size;
+        return place;
+    }
+
+    /** Ends the wait of the writes that may begin. The caller holds the monitor. */
+    private void wakeAdmitted() {
+        double start = 0;
+        for (Place place : places) {
+            if (start > 0 && start + place.size > limit) {
+                return;
+            }
+            if (place.waiter != null) {
+                place.waiter.countDown();
+                place.waiter = null;
+            }
+            start += place.size;
+        }
+    }
+
+    /** The place of one write, which keeps it between its attempts. */
+    final class Place {
+        private final double size;
+        private CountDownLatch waiter; // Null unless the write waits. Guarded by the window.
+
+        private Place(int size) {
+            this.size = size;
+        }
+
+        /** Waits until an attempt may begin. Returns false if the wait ends before. */
+        boolean await(Scope scope, Duration timeout) {
+            CountDownLatch admission = new CountDownLatch(1);
+            synchronized (Window.this) {
+                waiter = admission;
+                wakeAdmitted();
+            }
+            scope.await(admission, timeout);
+            synchronized (Window.this) {
+                return waiter == null;
+            }
+        }
+
+        /**
+         * Adjusts the limit. The round trip may be long although the link is not full. So only failures lead below the
+         * initial limit, and from there it recovers as long as writes take less than a whole first attempt.
+         */
+        void recordAttempt(Duration duration, boolean succeeded) {
+            double seconds = duration.toNanos() / 1e9;
+            synchronized (Window.this) {
+                if (!succeeded) {
+                    if (seconds >= TARGET_SECONDS) {
+                        limit = Math.max(Math.min(limit, demand) - size, 0);
+                    }
+                } else if (limit < INITIAL_LIMIT) {
+                    limit += Math.max(computeGrowth(seconds, 2 * TARGET_SECONDS), 0);
+                } else if (seconds >= TARGET_SECONDS || demand > limit) {
+                    limit = Math.max(limit + computeGrowth(seconds, TARGET_SECONDS), INITIAL_LIMIT);
+                }
+                wakeAdmitted();
+            }
+        }
+
+        /**
+         * Returns the bytes that an attempt adds to the limit. A window of such attempts scales it towards the target
+         * duration, but at most doubles it.
+         */
+        private double computeGrowth(double seconds, double targetSeconds) {
+            return size * (targetSeconds / Math.max(seconds, targetSeconds / 2) - 1);
+        }
+
+        void leave() {
+            synchronized (Window.this) {
+                places.remove(this);
+                demand -= size;
+                wakeAdmitted();
+            }
+        }
+    }
+}
