@@ -85,6 +85,8 @@ def mutate_operation(node: Cursor, source: bytes, operator: str) -> Iterator[Mut
     left, right = node.get_children()
     between = range(left.extent.end.offset, right.extent.start.offset)
     text = get_text(node, source)
+    if node.type.get_canonical().kind == TypeKind.VECTOR:
+        return
     if other := MOVED_BOUNDS.get(operator):
         yield wrap(node, f"bound: {text} has {other} for {operator}", f"MUTANT_BOUND({{}}, {operator}, {other}, (", "))", between)
     elif other := SWAPPED_LOGIC.get(operator):

@@ -15,6 +15,8 @@ FOLDER = pathlib.Path("build/mutate")
 OBJECTS = ("flags", ".setup-*", "precompiled/*", *(f"{top}/**/*.[od]" for top in ("api", "server", "storage", "tests")))
 # Programs with these names depend on no clock, so a busy machine cannot make them fail.
 DETERMINISTIC = ("raft/", "unit/server/raft/", "unit/server/sessions/", "simulation")
+# The calling make exports these, and they are not meant for the make in the copy.
+CALLERS_VARIABLES = ("MAKEFLAGS", "MAKELEVEL", "MAKEOVERRIDES", "MFLAGS", "BUILD", "SEED", "WERROR")
 NO_MUTANT = -1
 
 
@@ -100,7 +102,7 @@ class Workspace:
         """Makes the targets without a mutant. Returns the test programs that they run."""
         marker, log = self.folder / "building", self.folder / "make.log"
         self.remove_interrupted_output(marker)
-        environment = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "MFLAGS", "BUILD", "SEED", "WERROR"))}
+        environment = {name: value for name, value in os.environ.items() if name not in CALLERS_VARIABLES}
         with tempfile.TemporaryDirectory(prefix="mutate.") as records, log.open("w") as output:
             environment = {"TEST_SHORT": "1", **environment, "MUTANT_RECORDS": records, "MUTANT_COUNT": str(mutant_count)}
             marker.touch()

@@ -2,10 +2,9 @@
  *
  * MUTANT is the number of the active mutant. MUTANT_REACHED names a file with one byte for each mutant, which is set when
  * the mutant could make a difference. */
-#include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 static long mutant_number = -1;
 static char *mutant_reached = MAP_FAILED;
@@ -16,10 +15,11 @@ __attribute__((constructor)) static void mutant_read_environment(void) {
     if (number != NULL) {
         mutant_number = atol(number);
     }
-    const int file = path == NULL ? -1 : open(path, O_RDWR);
-    if (file >= 0) {
-        mutant_reached = mmap(NULL, (size_t)lseek(file, 0, SEEK_END), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
-        close(file);
+    FILE *file = path == NULL ? NULL : fopen(path, "r+"); /* unistd.h would conflict with a source's own write(). */
+    if (file != NULL) {
+        fseek(file, 0, SEEK_END);
+        mutant_reached = mmap(NULL, (size_t)ftell(file), PROT_READ | PROT_WRITE, MAP_SHARED, fileno(file), 0);
+        fclose(file);
     }
 }
 
