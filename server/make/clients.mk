@@ -1,12 +1,12 @@
-# The packages of the clients for Python and JavaScript. Each is built from a copy, so that the tools leave nothing in the tree.
+# The packages of the clients for Python, JavaScript and Java. Each is built from a copy, so that the tools leave nothing in the tree.
 ##@ Install and release
-.PHONY: dist-clients dist-python dist-javascript
-dist-clients: dist-python dist-javascript ## write the packages of both clients to build/dist (DIST=)
+.PHONY: dist-clients dist-python dist-javascript dist-java
+dist-clients: dist-python dist-javascript dist-java ## write the packages of the clients to build/dist (DIST=)
 
 # Debian's interpreter has the modules that .ci/setup installs.
 WHEEL_PYTHON ?= $(or $(wildcard /usr/bin/python3),python3)
 copy_client = rm -rf $(BUILD)/clients/$(1) && mkdir -p $(BUILD)/clients/$(1) $(DIST) && cp -R LICENSE $(2) $(BUILD)/clients/$(1)
-check_version = grep -q 'version.* "$(VERSION)"' $(1) || { echo '$(1): the version must be $(VERSION), as in VERSION' >&2; exit 1; }
+check_version = grep -qE 'version(.* "$(VERSION)"|>$(VERSION)<)' $(1) || { echo '$(1): the version must be $(VERSION), as in VERSION' >&2; exit 1; }
 
 dist-python: | $(SETUP)-wheel ## write the wheel of the Python client to build/dist
 	@$(call check_version,api/python/raftd/__init__.py)
@@ -18,3 +18,7 @@ dist-javascript: | $(SETUP)-npm ## write the npm package of the JavaScript clien
 	@$(call copy_client,javascript,api/javascript/*)
 	server/make/commonjs $(BUILD)/clients/javascript
 	npm pack --offline --no-update-notifier --loglevel warn --pack-destination $(DIST) '$(abspath $(BUILD)/clients/javascript)'
+
+dist-java: | $(SETUP)-java ## write the jar of the Java client, and that of its sources, to build/dist
+	@$(call check_version,api/java/pom.xml)
+	SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) server/make/java-jars $(VERSION) $(BUILD)/clients/java $(DIST)

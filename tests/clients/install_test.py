@@ -220,7 +220,7 @@ class InstallTest(ClusterTest):
 
     def test_no_package_is_built_with_another_version(self):
         errors = self.make("-k", "dist-clients", "VERSION=9.9.9", f"BUILD={self.folder}/build", status=2)
-        self.assertEqual(errors.count("the version must be 9.9.9"), 2)
+        self.assertEqual(errors.count("the version must be 9.9.9"), 3)
 
 
 if __name__ == "__main__":
