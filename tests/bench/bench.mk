@@ -21,6 +21,7 @@ bench: all $(BUILD)/load ## measure raftd beside etcd: BENCH=writes,reads,... BE
 	@.ci/setup bench || true
 	@$(if $(findstring programs,$(BENCH))$(findstring tabs,$(BENCH)),.ci/setup programs)
 	@$(if $(filter go,$(subst $(comma), ,$(BENCH))),.ci/setup go)
+	@$(if $(filter java,$(subst $(comma), ,$(BENCH))),.ci/setup go && .ci/setup java)
 ifneq ($(findstring peers,$(or $(BENCH),peers)),)
 	@for peer in $(filter libraft zookeeper,$(subst $(comma), ,$(or $(BENCH_PEERS),libraft $(if $(BENCH),zookeeper)))); do .ci/setup $$peer; done; true
 	@if [ -f /usr/include/raft/uv.h ]; then $(MAKE) --no-print-directory $(BUILD)/libraft-map; fi
@@ -33,7 +34,7 @@ figures: all preloads linear $(BUILD)/load ## measure all figures of docs/perfor
 	@tests/bench/figures $(BUILD)/raftd $(BUILD)/load
 
 bench-smoke: all $(BUILD)/load $(if $(wildcard /usr/include/raft/uv.h),$(BUILD)/libraft-map) ## check that the measurements still work
-	@for purpose in programs go; do .ci/setup $$purpose; done; true
+	@for purpose in programs go java; do .ci/setup $$purpose; done; true
 	@tests/bench/smoke $(BUILD)/raftd $(BUILD)/load
 
 bench-page: all ## measure the CPU time that the web page costs the browser and its node

@@ -24,6 +24,7 @@ import gateway
 import go
 import goals
 import grpc
+import java
 import large
 import latency
 import machine
@@ -461,6 +462,12 @@ class Programs(unittest.TestCase):
         figures = go.measure(rounds=1, seconds=0.05, events=3000)
         self.assertEqual({call: min(pair) > 0 for call, [pair] in figures["rates"].items()}, {"Put": True, "Get": True})
         self.assertEqual(len(figures["heap"]), 10)
+
+    @unittest.skipUnless(shutil.which("go") and shutil.which("javac"), "Go or Java is not installed")
+    def test_the_java_client_is_measured(self):
+        figures = java.measure(rounds=2, seconds=0.05, warm_up=0.05, events=3000)
+        self.assertEqual([min(pair) > 0 for pair in figures.rates], [True, True])
+        self.assertEqual([size > 0 for size in figures.heap], [True] * 10)
 
     def test_each_keyed_write_has_its_own_key(self):
         with large.running(lambda: Raftd(1)) as server:

@@ -97,10 +97,6 @@ func checkValue(got string, err error) error {
 // compareRates returns, for Put and Get, the rates of the package and of the
 // bare client in each round.
 func compareRates(db *raftd.Client, bare *bareClient, rounds int, duration time.Duration) map[string][][2]float64 {
-	put := func(key string) error {
-		_, err := db.Put(ctx, key, value)
-		return err
-	}
 	get := func(key string) error {
 		var got string
 		_, err := db.Get(ctx, key, &got)
@@ -116,7 +112,28 @@ func compareRates(db *raftd.Client, bare *bareClient, rounds int, duration time.
 		}
 		return rates[1:] // The first round opens the connections.
 	}
-	return map[string][][2]float64{"Put": compare(put, bare.put), "Get": compare(get, bare.get)}
+	return map[string][][2]float64{"Put": compare(newPut(db), bare.put), "Get": compare(get, bare.get)}
+}
+
+// measurePuts reads numbers of seconds until the input ends. For each, it calls
+// Put for that time, and prints the rate.
+func measurePuts(db *raftd.Client) {
+	for {
+		var seconds float64
+		_, err := fmt.Scanln(&seconds)
+		if err == io.EOF {
+			return
+		}
+		check(err)
+		fmt.Println(measureRate(newPut(db), time.Duration(seconds*float64(time.Second))))
+	}
+}
+
+func newPut(db *raftd.Client) func(key string) error {
+	return func(key string) error {
+		_, err := db.Put(ctx, key, value)
+		return err
+	}
 }
 
 // measureRate returns the calls per second. Each goroutine has its own key, and
