@@ -312,7 +312,7 @@ test-all: ## run test-full, test-long, sanitizers, new seeds, make mutants, cont
 
 ##@ Test
 .PHONY: client-tests
-client-tests: all | $(SETUP)-clients ## test the clients for Python, JavaScript and Go, and their packages (CLIENTS=go-newest)
+client-tests: all | $(SETUP)-clients ## test the clients for Python, JavaScript, Go and Java, and their packages (CLIENTS=go-newest)
 	@RAFTD=$(BUILD)/raftd tests/clients/run $(CLIENTS)
 
 ##@ Test other platforms
