@@ -9,9 +9,7 @@
 static void keep_line(void *context, bool important, const char *line) {
     struct harness *harness = context;
     harness->line_count++;
-    if (important) {
-        snprintf(harness->line, sizeof harness->line, "%s", line);
-    }
+    snprintf(important ? harness->line : harness->detail, HARNESS_LINE_MAX, "%s", line);
 }
 
 struct raft_configuration harness_configuration(size_t voters, size_t learners) {

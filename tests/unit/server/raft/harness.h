@@ -40,8 +40,9 @@ struct harness {
     uint64_t next_ticket;
     raft_round next_round; /* Of requests that others send. */
     struct raft_configuration configuration;
-    char line[HARNESS_LINE_MAX]; /* The last important line of the trace. */
-    size_t line_count;           /* Of all lines. */
+    char line[HARNESS_LINE_MAX];   /* The last important line of the trace. */
+    char detail[HARNESS_LINE_MAX]; /* The last line that is not important. */
+    size_t line_count;             /* Of all lines. */
 
     /* The last turn. */
     struct raft_message sent[HARNESS_SENT_MAX];
