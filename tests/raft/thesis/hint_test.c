@@ -49,6 +49,21 @@ START_TEST(after_the_promise_it_waits_only_the_little) {
 }
 END_TEST
 
+START_TEST(random_delay_ranges_from_zero_to_just_below_a_promise) {
+    uint64_t least_ms = UINT64_MAX;
+    uint64_t most_ms = 0;
+    for (uint64_t seed = 1; seed <= 100; seed++) {
+        struct harness *h = follower(seed);
+        raft_hint_gone(h->raft, 2);
+        least_ms = left_ms(h) < least_ms ? left_ms(h) : least_ms;
+        most_ms = left_ms(h) > most_ms ? left_ms(h) : most_ms;
+        harness_stop(h);
+    }
+    ck_assert_uint_eq(least_ms, PROMISE_MS);
+    ck_assert_uint_eq(most_ms, PROMISE_MS + SPREAD_MS - 1);
+}
+END_TEST
+
 START_TEST(it_is_never_later_for_it) {
     struct harness *h = follower(1);
     harness_pass(h, left_ms(h) - 1);
@@ -155,6 +170,62 @@ START_TEST(lost_elections_are_tried_again_soon_but_not_for_long) {
 }
 END_TEST
 
+/* A granted vote restarts the timer, and so shows which timeout applies. */
+START_TEST(hurry_lasts_exactly_two_election_timeouts) {
+    struct harness *h = follower(1);
+    raft_hint_gone(h->raft, 2);
+    harness_pass(h, 2 * ELECTION_MS - 1);
+    ck_assert(harness_ask_vote(h, 3, 2, ID(1, 1)).vote_answer.vote_granted);
+    ck_assert_uint_lt(left_ms(h), 2 * PROMISE_MS);
+    harness_pass(h, 1);
+    ck_assert(harness_ask_vote(h, 3, 2, ID(1, 1)).vote_answer.vote_granted);
+    ck_assert_uint_ge(left_ms(h), ELECTION_MS);
+    harness_stop(h);
+}
+END_TEST
+
+/* The doubling must stop at the normal wait, or the hint would delay the election. */
+START_TEST(wait_between_pre_votes_in_a_hurry_never_exceeds_the_normal_one) {
+    for (uint64_t seed = 1; seed <= 50; seed++) {
+        struct harness *h = follower(seed);
+        uint64_t end_ms = h->now_ms + 2 * ELECTION_MS;
+        raft_hint_gone(h->raft, 2);
+        while (h->now_ms < end_ms) {
+            harness_pass(h, left_ms(h));
+            ck_assert_uint_le(left_ms(h), ELECTION_MS);
+        }
+        harness_stop(h);
+    }
+}
+END_TEST
+
+/* A server that was away may learn of hundreds of terms at once. One doubling for each would overflow. */
+START_TEST(timeout_in_a_hurry_is_the_normal_one_after_many_terms) {
+    struct harness *h = follower(1);
+    raft_hint_gone(h->raft, 2);
+    harness_pass(h, PROMISE_MS);
+    ck_assert(harness_ask_vote(h, 3, 500, ID(1, 1)).vote_answer.vote_granted);
+    ck_assert_uint_ge(left_ms(h), ELECTION_MS);
+    ck_assert_uint_lt(left_ms(h), 2 * ELECTION_MS);
+    harness_stop(h);
+}
+END_TEST
+
+/* Otherwise one partition would slow down every later failover. */
+START_TEST(pre_votes_before_the_last_contact_with_a_leader_do_not_lengthen_the_wait) {
+    struct harness *h = follower(1);
+    for (int i = 0; i < 5; i++) {
+        harness_pass(h, left_ms(h));
+    }
+    APPEND(h, .term = 1, .prev = ID(1, 1));
+    raft_hint_gone(h->raft, 2);
+    harness_pass(h, left_ms(h));
+    ck_assert_int_eq(harness_role(h), RAFT_PRE_CANDIDATE);
+    ck_assert_uint_le(left_ms(h), PROMISE_MS);
+    harness_stop(h);
+}
+END_TEST
+
 /* A short wait is shorter than a long way: asked anew each time, nobody would ever be elected while the hurry lasts. */
 START_TEST(an_answer_that_comes_a_long_way_finds_its_question_while_the_hurry_lasts) {
     enum { ROUND_TRIP_MS = 2 * PROMISE_MS };
@@ -229,12 +300,17 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_follower_commits_a_hinted_entry_only_if_its_log_has_it);
     tcase_add_test(tcase, it_waits_as_long_as_was_promised_and_a_little_that_differs);
     tcase_add_test(tcase, after_the_promise_it_waits_only_the_little);
+    tcase_add_test(tcase, random_delay_ranges_from_zero_to_just_below_a_promise);
     tcase_add_test(tcase, it_is_never_later_for_it);
     tcase_add_test(tcase, that_anybody_else_is_gone_changes_nothing);
     tcase_add_test(tcase, the_same_hint_again_draws_no_new_time);
     tcase_add_test(tcase, it_votes_for_others_after_the_promise_and_not_before);
     tcase_add_test(tcase, a_leader_that_is_heard_again_was_not_gone);
     tcase_add_test(tcase, lost_elections_are_tried_again_soon_but_not_for_long);
+    tcase_add_test(tcase, hurry_lasts_exactly_two_election_timeouts);
+    tcase_add_test(tcase, wait_between_pre_votes_in_a_hurry_never_exceeds_the_normal_one);
+    tcase_add_test(tcase, timeout_in_a_hurry_is_the_normal_one_after_many_terms);
+    tcase_add_test(tcase, pre_votes_before_the_last_contact_with_a_leader_do_not_lengthen_the_wait);
     tcase_add_loop_test(tcase, an_answer_that_comes_a_long_way_finds_its_question_while_the_hurry_lasts, 1, 20);
     tcase_add_test(tcase, a_candidate_in_a_hurry_leaves_its_election_the_time_of_a_promise_and_the_next_twice_that);
     tcase_add_test(tcase, who_was_started_and_hears_nobody_waits_for_its_first_promise);

@@ -264,9 +264,22 @@ END_TEST
 START_TEST(a_snapshot_of_a_term_that_nobody_leads_yet_is_not_installed) {
     struct harness *h = START(.voters = 3, .log = "11");
     ck_assert(!harness_install(h, ID(9, 2)));
+    ck_assert_str_eq(h->line, "ignores a snapshot of a term that no leader has spoken of: 9/2");
     harness_turn(h);
     ck_assert_uint_eq(h->write, 0);
     assert_log(h, ID(0, 0), "11");
+    harness_stop(h);
+}
+END_TEST
+
+/* The configuration comes from another server. Only a snapshot that covers no configuration entry may lack voters. */
+START_TEST(snapshot_with_an_invalid_configuration_is_not_installed) {
+    struct harness *h = START(.voters = 3, .log = "11");
+    ck_assert(!harness_install_with(h, ID(9, 1), 7, harness_configuration(0, 0)));
+    ck_assert(!harness_install_with(h, ID(9, 1), 0, harness_configuration(0, 1)));
+    ck_assert_str_eq(h->line, "ignores a snapshot whose configuration makes no sense: 9/1");
+    assert_log(h, ID(0, 0), "11");
+    ck_assert(harness_install_with(h, ID(9, 1), 0, harness_configuration(0, 0)));
     harness_stop(h);
 }
 END_TEST
@@ -445,6 +458,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_configuration_in_the_kept_tail_is_not_taken_twice);
     tcase_add_test(tcase, a_snapshot_that_comes_when_the_log_is_ahead_takes_nothing_back);
     tcase_add_test(tcase, a_snapshot_of_a_term_that_nobody_leads_yet_is_not_installed);
+    tcase_add_test(tcase, snapshot_with_an_invalid_configuration_is_not_installed);
     tcase_add_test(tcase, entries_of_a_write_under_way_that_a_snapshot_replaced_do_not_count);
     tcase_add_test(tcase, entries_of_the_same_turn_behind_the_snapshot_are_written_and_those_before_it_are_not);
     tcase_add_test(tcase, entries_of_the_same_turn_that_the_snapshot_replaces_are_not_written);

@@ -16,6 +16,18 @@ static void assert_matches(struct raft_message answer, raft_index match_index) {
     ck_assert_uint_eq(answer.append_answer.match_index, match_index);
 }
 
+/* Delivers one entry from server 2 in term 2. The turn does not end. */
+static void receive_entry(struct harness *h, struct raft_entry_id prev, const struct raft_entry *entry) {
+    struct raft_message request = {.type = RAFT_APPEND_ENTRIES,
+                                   .from = 2,
+                                   .to = 1,
+                                   .term = 2,
+                                   .round = h->next_round++,
+                                   .ticket = h->next_ticket++,
+                                   .append_entries = {.prev = prev, .entry_count = 1, .entries = entry}};
+    raft_receive(h->raft, &request);
+}
+
 START_TEST(entries_after_the_end_are_appended_and_written) {
     struct harness *h = START(.voters = 3);
     assert_matches(APPEND(h, .term = 2, .prev = ID(1, 1), .entries = "22"), 3);
@@ -82,6 +94,7 @@ START_TEST(a_conflicting_predecessor_is_refused_with_the_whole_of_its_term) {
     struct harness *h = START(.voters = 3, .log = "1222233");
     assert_refused(APPEND(h, .term = 5, .prev = ID(5, 4), .entries = "5"), 2, 2);
     assert_refused(APPEND(h, .term = 5, .prev = ID(7, 5)), 6, 3);
+    ck_assert_str_eq(h->detail, "refuses entries from=2 prev=7/5 conflict=6/3");
     assert_refused(APPEND(h, .term = 5, .prev = ID(1, 5)), 1, 1);
     harness_assert_log(h, "1222233");
     harness_stop(h);
@@ -124,7 +137,9 @@ START_TEST(entries_that_contradict_committed_ones_are_refused) {
     struct harness *h = START(.voters = 3, .log = "1122");
     APPEND(h, .term = 3, .prev = ID(4, 2), .commit = 3);
     ck_assert_uint_eq(h->commit_index, 3);
+    size_t lines = h->line_count;
     ck_assert(!APPEND(h, .term = 3, .prev = ID(2, 1), .entries = "3").append_answer.success);
+    ck_assert_uint_eq(h->line_count, lines + 2); /* The trace has the cause, besides the rejection. */
     harness_assert_log(h, "1122");
     assert_matches(APPEND(h, .term = 3, .prev = ID(3, 2), .entries = "3"), 4); /* 4 is not committed. */
     harness_assert_log(h, "1123");
@@ -169,6 +184,7 @@ START_TEST(a_second_leader_of_the_same_term_is_refused) {
     struct harness *h = START(.voters = 3);
     APPEND(h, .from = 3, .term = 2, .prev = ID(1, 1), .entries = "2");
     ck_assert(!APPEND(h, .from = 2, .term = 2, .prev = ID(2, 2), .entries = "2").append_answer.success);
+    ck_assert_str_eq(h->line, "ignores a second leader of term=2 from=2");
     ck_assert_uint_eq(raft_leader(h->raft), 3);
     harness_assert_log(h, "12");
     harness_stop(h);
@@ -246,6 +262,32 @@ START_TEST(entries_in_the_own_name_are_refused) {
     ck_assert(!APPEND(h, .from = 1, .term = 1, .prev = ID(1, 1)).append_answer.success);
     ck_assert(!APPEND(h, .from = 1, .term = 2, .prev = ID(1, 1)).append_answer.success);
     ck_assert_uint_eq(raft_leader(h->raft), 0);
+    harness_stop(h);
+}
+END_TEST
+
+/* No leader sends these, so they must not raise the term or depose anybody. */
+START_TEST(request_with_impossible_terms_does_not_make_its_sender_the_leader) {
+    struct harness *h = START(.voters = 0);
+    ck_assert(!APPEND(h, .term = 2, .prev = ID(1, 3)).append_answer.success);
+    const struct raft_entry without_term = {.id = ID(1, 0), .type = RAFT_COMMAND};
+    receive_entry(h, ID(0, 0), &without_term);
+    harness_turn(h);
+    ck_assert(!harness_sent(h, 2, RAFT_APPEND_ANSWER).append_answer.success);
+    ck_assert_uint_eq(raft_current_term(h->raft), 0);
+    ck_assert_uint_eq(raft_leader(h->raft), 0);
+    harness_stop(h);
+}
+END_TEST
+
+/* §6.4.1: a server keeps a promise only to the leader of its term. Any other sender could base a false lease on it. */
+START_TEST(only_the_leader_of_the_term_gets_a_promise) {
+    struct harness *h = START(.voters = 3);
+    ck_assert_uint_eq(APPEND(h, .from = 2, .term = 2, .prev = ID(1, 1)).append_answer.promise_ms, PROMISE_MS);
+    ck_assert_uint_eq(APPEND(h, .from = 2, .term = 1, .prev = ID(1, 1)).append_answer.promise_ms, 0);
+    ck_assert_uint_eq(APPEND(h, .from = 3, .term = 2, .prev = ID(1, 1)).append_answer.promise_ms, 0);
+    harness_lead(h);
+    ck_assert_uint_eq(APPEND(h, .from = 1, .term = 3, .prev = ID(1, 1)).append_answer.promise_ms, 0);
     harness_stop(h);
 }
 END_TEST
@@ -367,6 +409,40 @@ START_TEST(large_request_is_held_longer) {
 }
 END_TEST
 
+START_TEST(hold_grows_by_a_millisecond_for_every_512_bytes) {
+    static const struct {
+        uint32_t size;
+        uint64_t hold_ms;
+    } rows[] = {{511, ELECTION_MS}, {512, ELECTION_MS + 1}};
+    struct harness *h = start_stream();
+    receive_entry(h, ID(2, 2), &(struct raft_entry){.id = ID(3, 2), .type = RAFT_COMMAND, .size = rows[_i].size});
+    receive_heartbeats(h, rows[_i].hold_ms - 1);
+    harness_pass(h, 1);
+    assert_refused(harness_sent(h, 2, RAFT_APPEND_ANSWER), 2, 0);
+    harness_stop(h);
+}
+END_TEST
+
+/* A follower that kept a reference would leak the payload of every request that overtakes another. */
+START_TEST(held_request_releases_its_buffer_however_the_hold_ends) {
+    enum { ACCEPTED, EXPIRED };
+    struct harness *h = start_stream();
+    struct buffer *buffer = buffer_copy("abc", 3);
+    struct raft_entry entry = {.id = {3, 2}, .type = RAFT_COMMAND, .size = 3, .data = buffer->data, .buffer = buffer};
+    receive_entry(h, ID(2, 2), &entry);
+    ck_assert_uint_eq(buffer->references, 2);
+    if (_i == ACCEPTED) {
+        APPEND(h, .term = 2, .prev = ID(1, 1), .entries = "2");
+    } else {
+        harness_pass(h, ELECTION_MS);
+    }
+    harness_turn(h); /* The actions hold a reference until the next ones are taken. */
+    ck_assert_uint_eq(buffer->references, 1);
+    buffer_release(buffer);
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(what_is_held_contradicts_the_log_that_came_meanwhile_and_is_refused) {
     struct harness *h = start_stream();
     RECEIVE(h, .term = 2, .prev = ID(2, 1), .entries = "2"); /* 2 will be of another term. */
@@ -395,6 +471,15 @@ END_TEST
 START_TEST(before_the_leader_has_matched_a_gap_is_a_gap) {
     struct harness *h = start_stream();
     assert_refused(APPEND(h, .from = 3, .term = 3, .prev = ID(5, 2), .entries = "3"), 2, 0);
+    harness_stop(h);
+}
+END_TEST
+
+/* Every log matches index 0. The leader is still probing, and waits for the rejection. */
+START_TEST(gap_after_a_heartbeat_without_a_match_is_rejected_at_once) {
+    struct harness *h = START(.voters = 3);
+    assert_matches(APPEND(h, .term = 2, .prev = ID(0, 0)), 0);
+    assert_refused(APPEND(h, .term = 2, .prev = ID(5, 2), .entries = "2"), 2, 0);
     harness_stop(h);
 }
 END_TEST
@@ -516,6 +601,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_request_that_contradicts_itself_is_refused);
     tcase_add_test(tcase, a_predecessor_beyond_the_log_without_a_term_is_refused);
     tcase_add_test(tcase, entries_in_the_own_name_are_refused);
+    tcase_add_test(tcase, request_with_impossible_terms_does_not_make_its_sender_the_leader);
+    tcase_add_test(tcase, only_the_leader_of_the_term_gets_a_promise);
     tcase_add_test(tcase, a_request_that_overtook_is_held_and_taken_in_order);
     tcase_add_test(tcase, many_that_overtook_come_in_any_order);
     tcase_add_test(tcase, held_request_is_rejected_after_an_election_timeout);
@@ -523,9 +610,12 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, heartbeat_without_a_match_ends_the_hold);
     tcase_add_test(tcase, entries_from_the_start_of_the_log_do_not_end_the_hold);
     tcase_add_test(tcase, large_request_is_held_longer);
+    tcase_add_loop_test(tcase, hold_grows_by_a_millisecond_for_every_512_bytes, 0, 2);
+    tcase_add_loop_test(tcase, held_request_releases_its_buffer_however_the_hold_ends, 0, 2);
     tcase_add_test(tcase, what_is_held_contradicts_the_log_that_came_meanwhile_and_is_refused);
     tcase_add_test(tcase, a_new_term_refuses_what_is_held);
     tcase_add_test(tcase, before_the_leader_has_matched_a_gap_is_a_gap);
+    tcase_add_test(tcase, gap_after_a_heartbeat_without_a_match_is_rejected_at_once);
     tcase_add_test(tcase, after_an_own_campaign_a_gap_is_a_gap);
     tcase_add_test(tcase, more_gaps_than_can_be_held_are_refused_at_once);
     tcase_add_test(tcase, destroying_a_server_gives_back_what_it_holds);

@@ -89,6 +89,28 @@ START_TEST(a_sole_voter_commits_what_is_on_its_disk) {
 }
 END_TEST
 
+/* The line shows an operator from when a new leader serves reads. One for every commit would flood the log. */
+START_TEST(only_the_first_commit_of_a_term_is_traced) {
+    struct harness *h = LEADER(.voters = 3);
+    ck_assert_str_eq(h->line, "committed in own term=2 index=2");
+    harness_propose(h, 1, 10);
+    raft_persisted(h->raft, h->last_write);
+    harness_succeed(h, append_to(h, 2));
+    ck_assert_uint_eq(h->commit_index, 3);
+    ck_assert_str_eq(h->line, "committed in own term=2 index=2");
+    harness_stop(h);
+}
+END_TEST
+
+/* A server that stops right after a snapshot has stored the same index twice. */
+START_TEST(restored_commit_index_may_equal_that_of_the_snapshot) {
+    struct harness *h = START(.voters = 3, .base = ID(5, 2), .log = "22");
+    raft_restore_commit(h->raft, 5);
+    ck_assert_uint_eq(raft_commit_index(h->raft), 5);
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(a_follower_commits_what_the_leader_has_as_far_as_the_request_shows) {
     struct harness *h = START(.voters = 3, .log = "11111");
     APPEND(h, .term = 1, .prev = ID(2, 1), .entries = "1", .commit = 5);
@@ -139,6 +161,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, entries_of_older_terms_are_committed_only_with_one_of_the_own);
     tcase_add_test(tcase, the_second_highest_of_three_is_committed);
     tcase_add_test(tcase, a_sole_voter_commits_what_is_on_its_disk);
+    tcase_add_test(tcase, only_the_first_commit_of_a_term_is_traced);
+    tcase_add_test(tcase, restored_commit_index_may_equal_that_of_the_snapshot);
     tcase_add_test(tcase, a_follower_commits_what_the_leader_has_as_far_as_the_request_shows);
     tcase_add_test(tcase, a_late_request_does_not_move_the_commit_index_back);
     tcase_add_test(tcase, a_refused_request_commits_nothing);

@@ -4,6 +4,8 @@
 #include "server/raft/configuration.h"
 #include "tests/unit/server/raft/fellows.h"
 
+#include <string.h>
+
 /* A history with configurations of 1, 2, 3, ... voters at these indexes. */
 static struct configuration_history history_of(size_t count, const raft_index *indexes) {
     struct configuration_history history;
@@ -151,6 +153,28 @@ START_TEST(a_snapshot_with_the_configuration_in_effect_changes_nothing) {
 }
 END_TEST
 
+/* Several lengths, because the history is full at one of them: no element past its end may be moved. */
+START_TEST(snapshot_that_ends_with_a_configuration_replaces_that_entry) {
+    static const raft_index indexes[] = {1, 2, 3, 4, 5, 6, 7, 8, 9};
+    for (size_t count = 1; count <= sizeof indexes / sizeof *indexes; count++) {
+        struct configuration_history history = history_of(count, indexes);
+        ck_assert(!install(&history, 1, 1, 1));
+        assert_current(&history, count, count);
+        ck_assert_uint_eq(history.count, count);
+        configuration_clear(&history);
+    }
+}
+END_TEST
+
+/* A host appends the same IDs again if something else has changed, such as an address. */
+START_TEST(same_servers_at_a_later_index_are_another_configuration) {
+    struct configuration_history history = history_of(2, (raft_index[]){1, 5});
+    ck_assert(install(&history, 8, 7, 2));
+    assert_current(&history, 7, 2);
+    configuration_clear(&history);
+}
+END_TEST
+
 START_TEST(an_installed_configuration_takes_effect_also_where_another_stood) {
     struct configuration_history history = history_of(2, (raft_index[]){1, 5});
     struct configuration_at snapshot = {5, harness_configuration(4, 0)};
@@ -192,6 +216,15 @@ START_TEST(lists_ascend_and_are_of_ids) {
     full.voter_count++; /* As long as it says it cannot be. */
     assert_valid(full, false);
     assert_valid(harness_configuration(RAFT_MEMBERS_MAX, 1), false);
+}
+END_TEST
+
+/* The count comes from another server. `joining` is the last member, so a sanitizer detects a read past it. */
+START_TEST(count_above_the_maximum_is_rejected_without_reading_past_the_list) {
+    struct raft_configuration configuration = harness_configuration(RAFT_MEMBERS_MAX, 0);
+    memcpy(configuration.joining, configuration.voters, sizeof configuration.joining);
+    configuration.joining_count = RAFT_MEMBERS_MAX + 1;
+    ck_assert(!configuration_is_valid(&configuration));
 }
 END_TEST
 
@@ -268,6 +301,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_installed_configuration_takes_effect_also_where_another_stood);
     tcase_add_test(tcase, the_one_before_is_the_one_that_can_come_back);
     tcase_add_test(tcase, lists_ascend_and_are_of_ids);
+    tcase_add_test(tcase, count_above_the_maximum_is_rejected_without_reading_past_the_list);
     tcase_add_test(tcase, nobody_is_a_learner_and_a_voter_old_or_new);
     tcase_add_test(tcase, a_change_leads_to_members_each_once);
     tcase_add_test(tcase, a_joint_configuration_says_where_it_leads);
@@ -284,6 +318,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_snapshot_brings_a_configuration_that_the_log_never_had);
     tcase_add_test(tcase, a_snapshot_in_the_place_of_the_whole_log_leaves_no_other);
     tcase_add_test(tcase, a_snapshot_with_the_configuration_in_effect_changes_nothing);
+    tcase_add_test(tcase, snapshot_that_ends_with_a_configuration_replaces_that_entry);
+    tcase_add_test(tcase, same_servers_at_a_later_index_are_another_configuration);
 }
 
 CHECK_MAIN(add_tests)

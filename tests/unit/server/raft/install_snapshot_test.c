@@ -71,6 +71,31 @@ START_TEST(the_entry_after_the_base_needs_no_snapshot_and_the_base_does) {
 }
 END_TEST
 
+START_TEST(preferred_snapshot_goes_only_to_a_follower_that_lacks_its_last_entry) {
+    struct harness *h;
+    struct raft_message first_probe = lead(&h);
+    raft_prefer_snapshot(h->raft, 6);
+    harness_refuse(h, first_probe, ID(7, 0));
+    assert_progress(h, RAFT_PROBE, 0, 7);
+    harness_refuse(h, append_to(h, 3), ID(6, 0));
+    assert_progress(h, RAFT_SNAPSHOT, 0, 6);
+    ck_assert_uint_eq(asked(h), 1);
+    harness_stop(h);
+}
+END_TEST
+
+/* Under steady writes there is always a newer snapshot, so the follower would never get to the entries. */
+START_TEST(newer_preferred_snapshot_does_not_follow_an_installed_one) {
+    struct harness *h;
+    struct raft_message request = lead_and_need(&h);
+    raft_prefer_snapshot(h->raft, 8);
+    harness_installed(h, request, 6);
+    ck_assert_uint_eq(asked(h), 0);
+    assert_range(append_to(h, 3), 6, 2);
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(who_conflicts_in_the_bases_term_is_probed_at_the_base) {
     struct harness *h;
     struct raft_message first_probe = lead(&h);
@@ -95,6 +120,18 @@ START_TEST(after_a_snapshot_the_log_goes_on_behind_it) {
 }
 END_TEST
 
+/* A snapshot fills the link, so heartbeats beside it may time out. Its success is the newer evidence. */
+START_TEST(entries_follow_a_snapshot_at_once_although_a_heartbeat_failed) {
+    struct harness *h;
+    struct raft_message request = lead_and_need(&h);
+    harness_pass(h, HEARTBEAT_MS);
+    harness_fail(h, append_to(h, 3));
+    harness_installed(h, request, 7);
+    assert_range(append_to(h, 3), 7, 1);
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(a_snapshot_at_the_base_is_enough_and_one_below_is_not) {
     struct harness *h;
     struct raft_message request = lead_and_need(&h);
@@ -111,7 +148,7 @@ START_TEST(a_snapshot_that_brings_it_no_further_is_not_sent_in_a_circle) {
     struct harness *h;
     struct raft_message request = lead_and_need(&h);
     harness_installed(h, request, 4);
-    harness_installed(h, harness_sent(h, 3, RAFT_INSTALL_SNAPSHOT), 3);
+    harness_installed(h, harness_sent(h, 3, RAFT_INSTALL_SNAPSHOT), _i == 0 ? 3 : 4); /* An older one, or the same. */
     assert_progress(h, RAFT_SNAPSHOT, 4, 5);
     ck_assert_uint_eq(asked(h), 0);
     harness_pass(h, HEARTBEAT_MS);
@@ -152,6 +189,7 @@ START_TEST(what_is_not_committed_here_cannot_have_been_installed) {
     struct raft_message request = lead_and_need(&h);
     harness_propose(h, 1, 10);
     harness_installed(h, request, 9);
+    ck_assert_str_eq(h->line, "takes a snapshot as not installed at=3 index=9");
     assert_progress(h, RAFT_SNAPSHOT, 0, 1);
     ck_assert_uint_eq(h->commit_index, 8);
     assert_asked_with_the_next_heartbeat(h, request.round);
@@ -215,6 +253,16 @@ START_TEST(a_late_repeated_or_foreign_end_changes_nothing) {
     harness_installed(h, second, 8);
     harness_installed(h, second, 6);
     assert_progress(h, RAFT_REPLICATE, 8, 9);
+    harness_stop(h);
+}
+END_TEST
+
+/* Round 0 names no request. The leader would count entries that the follower never got. */
+START_TEST(response_without_a_round_installs_nothing_while_no_transfer_is_in_progress) {
+    struct harness *h;
+    lead(&h);
+    harness_installed(h, (struct raft_message){.type = RAFT_INSTALL_SNAPSHOT, .from = 1, .to = 3, .term = 4}, 8);
+    assert_progress(h, RAFT_PROBE, 0, 8);
     harness_stop(h);
 }
 END_TEST
@@ -482,10 +530,13 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, who_needs_compacted_entries_gets_one_request_for_a_snapshot_and_no_entries);
     tcase_add_test(tcase, the_entry_after_the_base_needs_no_snapshot_and_the_base_does);
+    tcase_add_test(tcase, preferred_snapshot_goes_only_to_a_follower_that_lacks_its_last_entry);
+    tcase_add_test(tcase, newer_preferred_snapshot_does_not_follow_an_installed_one);
     tcase_add_test(tcase, who_conflicts_in_the_bases_term_is_probed_at_the_base);
     tcase_add_test(tcase, after_a_snapshot_the_log_goes_on_behind_it);
+    tcase_add_test(tcase, entries_follow_a_snapshot_at_once_although_a_heartbeat_failed);
     tcase_add_test(tcase, a_snapshot_at_the_base_is_enough_and_one_below_is_not);
-    tcase_add_test(tcase, a_snapshot_that_brings_it_no_further_is_not_sent_in_a_circle);
+    tcase_add_loop_test(tcase, a_snapshot_that_brings_it_no_further_is_not_sent_in_a_circle, 0, 2);
     tcase_add_test(tcase, a_failed_transfer_is_asked_for_again_with_the_next_heartbeat);
     tcase_add_test(tcase, a_refused_transfer_is_asked_for_again_with_the_next_heartbeat);
     tcase_add_test(tcase, what_is_not_committed_here_cannot_have_been_installed);
@@ -493,6 +544,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_index_in_an_answer_that_is_not_accepted_counts_for_nothing);
     tcase_add_test(tcase, an_answer_of_a_later_term_ends_leadership);
     tcase_add_test(tcase, a_late_repeated_or_foreign_end_changes_nothing);
+    tcase_add_test(tcase, response_without_a_round_installs_nothing_while_no_transfer_is_in_progress);
     tcase_add_test(tcase, heartbeats_to_it_stand_before_the_first_entry_and_say_nothing_of_the_log);
     tcase_add_test(tcase, a_read_is_confirmed_by_whoever_gets_a_snapshot);
     tcase_add_test(tcase, entries_on_the_way_when_the_log_is_compacted_may_make_a_snapshot_needless);

@@ -3,6 +3,7 @@
 
 #include "server/raft/log.h"
 
+#include <malloc.h>
 #include <string.h>
 
 /* A log of entries with these terms, one digit each. */
@@ -163,6 +164,7 @@ START_TEST(compaction_gives_memory_back) {
     }
     log_compact(&log, 99000);
     ck_assert_uint_le(log.capacity, 2000);
+    ck_assert_uint_lt(malloc_usable_size(log.records), 10000 * sizeof *log.records); /* An allocator may round up. */
     for (raft_index i = 99001; i <= 100000; i++) {
         ck_assert_uint_eq(log_at(&log, i)->size, i);
     }
@@ -171,6 +173,21 @@ START_TEST(compaction_gives_memory_back) {
     ck_assert_uint_le(log.capacity, 128);
     log_append(&log, (struct raft_entry_id){100002, 101}, 2);
     ck_assert_uint_eq(log_last_index(&log), 100002);
+    log_clear(&log);
+}
+END_TEST
+
+/* Shrinking sooner would reallocate again and again while a log grows and is compacted in turn. */
+START_TEST(log_shrinks_once_three_quarters_are_unused) {
+    struct log log;
+    log_init(&log);
+    for (raft_index i = 1; i <= 1024; i++) {
+        log_append(&log, (struct raft_entry_id){i, 1}, 0);
+    }
+    log_compact(&log, 1024 - 257);
+    ck_assert_uint_eq(log.capacity, 1024);
+    log_compact(&log, 1024 - 256);
+    ck_assert_uint_eq(log.capacity, 512);
     log_clear(&log);
 }
 END_TEST
@@ -198,6 +215,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_log_compacted_to_its_end_ends_with_its_base);
     tcase_add_test(tcase, a_log_that_was_reset_is_empty_after_its_new_base);
     tcase_add_test(tcase, compaction_gives_memory_back);
+    tcase_add_test(tcase, log_shrinks_once_three_quarters_are_unused);
     tcase_add_test(tcase, both_searches_stay_behind_the_base);
 }
 

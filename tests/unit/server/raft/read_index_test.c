@@ -208,6 +208,21 @@ START_TEST(all_are_asked_when_one_cannot_be) {
 }
 END_TEST
 
+/* Otherwise every read would cost a heartbeat to all followers, only later. */
+START_TEST(confirmed_read_causes_no_further_heartbeats) {
+    struct harness *h = start_leader();
+    harness_pass(h, HEARTBEAT_MS);
+    harness_succeed_all(h);
+    raft_read(h->raft, 7);
+    harness_turn(h);
+    harness_succeed_all(h);
+    assert_answered(h, 0, 7, true, 2);
+    harness_pass(h, HEARTBEAT_MS - 1);
+    ck_assert_uint_eq(asked(h, 3), 0);
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(a_sole_voter_answers_in_the_same_turn) {
     struct harness *h = START(.voters = 1, .learners = 1);
     harness_pass(h, 1);
@@ -215,6 +230,20 @@ START_TEST(a_sole_voter_answers_in_the_same_turn) {
     harness_persist(h);
     raft_read(h->raft, 7);
     harness_turn(h);
+    assert_answered(h, 0, 7, true, 2);
+    harness_stop(h);
+}
+END_TEST
+
+/* No response will start another turn. */
+START_TEST(sole_voter_confirms_a_waiting_read_in_the_turn_of_its_first_commit) {
+    struct harness *h = START(.voters = 1);
+    harness_pass(h, 1);
+    harness_persist(h);
+    ck_assert(raft_read(h->raft, 7));
+    harness_turn(h);
+    ck_assert_uint_eq(h->read_count, 0);
+    harness_persist(h);
     assert_answered(h, 0, 7, true, 2);
     harness_stop(h);
 }
@@ -282,7 +311,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, one_of_five_confirms_nothing);
     tcase_add_test(tcase, as_many_are_asked_as_make_a_majority_and_all_when_that_brings_no_answer_soon);
     tcase_add_test(tcase, all_are_asked_when_one_cannot_be);
+    tcase_add_test(tcase, confirmed_read_causes_no_further_heartbeats);
     tcase_add_test(tcase, a_sole_voter_answers_in_the_same_turn);
+    tcase_add_test(tcase, sole_voter_confirms_a_waiting_read_in_the_turn_of_its_first_commit);
     tcase_add_test(tcase, reads_fail_when_leadership_is_lost);
     tcase_add_test(tcase, reads_fail_when_no_majority_is_heard_any_more);
     tcase_add_test(tcase, a_followers_question_confirms_the_leader_of_three);
