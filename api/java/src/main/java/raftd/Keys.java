@@ -6,10 +6,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import raftd.Call.Response;
 
 /** Sends the operations of {@code hashmap} whose results need an interpretation. */
 final class Keys {
+    private static final Set<String> BOOLEANS = Set.of("true", "false");
+    private static final String NOT_FROM_HASHMAP = "the result is not one of the state machine hashmap";
+
     /**
      * A key as a read has found it.
      *
@@ -22,7 +26,7 @@ final class Keys {
     /** Reads a key. Returns empty if it is absent. */
     static Optional<Found> read(Call call, String key, boolean stale) {
         Json result = call.query(Operations.get(key), stale).result();
-        if (!result.isTrue("found")) {
+        if (!findFlag(result, "found").orElseThrow(Keys::unexpectedResult)) {
             return Optional.empty();
         }
         Entry entry = parseEntry(key, result).orElseThrow(Keys::unexpectedResult);
@@ -50,7 +54,7 @@ final class Keys {
     /** Applies a command if its key has a version. Returns its log index, or empty if the key has another version. */
     static OptionalLong proposeIf(Call call, Map<String, Object> command, long version, String idempotencyKey) {
         Response response = call.propose(Operations.ifVersion(command, version), idempotencyKey);
-        return Operations.hasSucceeded(response) ? OptionalLong.of(response.index()) : OptionalLong.empty();
+        return hasSucceeded(response) ? OptionalLong.of(response.index()) : OptionalLong.empty();
     }
 
     /** Returns the error for a key that lacks the required version. */
@@ -59,10 +63,19 @@ final class Keys {
         return new ConflictException("the key " + JsonWriter.quote(key) + problem);
     }
 
+    /** Returns whether the condition of a transaction has held. */
+    static boolean hasSucceeded(Response response) {
+        return requireFlag(response, "succeeded");
+    }
+
+    /** Returns a member of a command's result, which must be a boolean. */
+    static boolean requireFlag(Response response, String member) {
+        return findFlag(response.result(), member).orElseThrow(() -> unexpectedResult(response));
+    }
+
     /** Returns a member of a command's result, which must be an integer. */
     static long requireNumber(Response response, String member) {
-        return response.result().number(member).orElseThrow(() -> new ResultOmittedException("wrong_type",
-                "the command was applied at index " + response.index() + ", but its result has no integer " + member));
+        return response.result().number(member).orElseThrow(() -> unexpectedResult(response));
     }
 
     /** Returns the entry that an object describes, or empty if that lacks a member. */
@@ -76,7 +89,16 @@ final class Keys {
         return entry.map(Entry::value).filter(value -> !value.isNull()).map(value -> value.decode(type));
     }
 
+    private static Optional<Boolean> findFlag(Json object, String member) {
+        return object.get(member).map(Json::text).filter(BOOLEANS::contains).map(Boolean::valueOf);
+    }
+
     private static RejectedException unexpectedResult() {
-        return new RejectedException("wrong_type", 0, "the result is not one of the state machine hashmap", null);
+        return new RejectedException("wrong_type", 0, NOT_FROM_HASHMAP, null);
+    }
+
+    private static ResultOmittedException unexpectedResult(Response applied) {
+        return new ResultOmittedException(
+                "wrong_type", "the command was applied at index " + applied.index() + ", but " + NOT_FROM_HASHMAP);
     }
 }

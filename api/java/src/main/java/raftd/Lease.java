@@ -93,7 +93,7 @@ final class Lease {
     boolean renew(Call call) {
         Stopwatch sent = Stopwatch.start();
         Map<String, Object> command = Operations.ifValue(Operations.touch(key, ttl), value);
-        boolean owned = Operations.hasSucceeded(call.withoutQueue().proposeRepeatable(command));
+        boolean owned = Keys.hasSucceeded(call.withoutQueue().proposeRepeatable(command));
         if (owned) {
             renewed = sent;
         }
@@ -102,13 +102,13 @@ final class Lease {
 
     /**
      * Deletes the key, even while the client closes. Returns whether it still had the value. Gives up after the time to
-     * live, since the key has expired by then.
+     * live, since the key has expired by then. The timeout of the call that has created it does not apply.
      */
     boolean delete() {
         if (!created && unsettled == null) {
             return false;
         }
-        Deadline deadline = Deadline.after(Durations.min(ttl, timeout));
+        Deadline deadline = Deadline.after(Durations.min(ttl, transport.timeout()));
         if (unsettled != null) {
             // The deletion may overtake the creation. With the same idempotency key, the cluster rejects the later of
             // the two.
@@ -142,7 +142,7 @@ final class Lease {
                         .inQueue(transport.queues().releases())
                         .withAttemptTimeout(Durations.min(attemptTimeout(), Retry.FIRST_ATTEMPT_TIMEOUT));
                 try {
-                    return Operations.hasSucceeded(call.propose(command, idempotencyKey));
+                    return Keys.hasSucceeded(call.propose(command, idempotencyKey));
                 } catch (RaftdException e) {
                     boolean wasStopped = Thread.interrupted();
                     interrupted |= wasStopped;

@@ -70,11 +70,6 @@ final class Operations {
         return onlyIf(command, "equals", value);
     }
 
-    /** Returns whether the condition of a transaction has held. */
-    static boolean hasSucceeded(Call.Response response) {
-        return response.result().isTrue("succeeded");
-    }
-
     private static Map<String, Object> onlyIf(Map<String, Object> command, String test, Object operand) {
         Map<String, Object> condition = new LinkedHashMap<>();
         condition.put("key", command.get("key"));

@@ -135,7 +135,7 @@ public final class RaftdClient implements AutoCloseable {
         Options parsed = parse("delete", options, IDEMPOTENCY_KEY, CONDITION);
         Map<String, Object> command = Operations.delete(Arguments.checkKey(key));
         if (parsed.requiredVersion() == null) {
-            return write(command, parsed).result().isTrue("deleted");
+            return Keys.requireFlag(write(command, parsed), "deleted");
         }
         writeIf(key, command, parsed);
         return parsed.requiredVersion() != 0;
@@ -165,7 +165,7 @@ public final class RaftdClient implements AutoCloseable {
     public boolean touch(String key, Duration ttl, Option... options) {
         Options parsed = parse("touch", options, IDEMPOTENCY_KEY);
         Map<String, Object> command = Operations.touch(Arguments.checkKey(key), Arguments.checkTtl(ttl));
-        return write(command, parsed).result().isTrue("found");
+        return Keys.requireFlag(write(command, parsed), "found");
     }
 
     /**

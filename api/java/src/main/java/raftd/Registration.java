@@ -70,7 +70,7 @@ public final class Registration implements AutoCloseable {
     private void renew() {
         try {
             if (!lease.renew(new Call(transport, scope, lease.ttl()).withAttemptTimeout(lease.attemptTimeout()))) {
-                lease.createIfAbsent(new Call(transport, scope, lease.timeout()).withoutQueue());
+                lease.createIfAbsent(new Call(transport, scope, transport.timeout()).withoutQueue());
             }
             log.recordSuccess();
         } catch (RaftdException e) {
