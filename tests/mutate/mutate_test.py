@@ -89,7 +89,9 @@ class MutateTest(unittest.TestCase):
         self.write_project("", "return 0;")
         self.write("Makefile", "test quick: build/score\n\ttests/run-test raft/score $<\n"
                                "other:\n\ttests/run-test other true\n"
-                               "build/score: test.c server/score.c\n\tmkdir -p build && cc $(SANITIZE:%=-fsanitize=%) -o $@ $<\n")
+                               "ALL_CFLAGS := $(SANITIZE:%=-fsanitize=%)\n"
+                               "build/score: build/score.o\n\tcc $(ALL_CFLAGS) -o $@ $<\n"
+                               "build/score.o: test.c server/score.c\n\tmkdir -p build && cc $(ALL_CFLAGS) -c -o $@ $<\n")
         subprocess.run("git init -q && git add . && git -c user.name=a -c user.email=a@b commit -qm old", shell=True, cwd=self.tree, check=True)
         self.addCleanup(lambda: [os.kill(process, signal.SIGKILL) for process in self.list_processes()])
 
@@ -198,6 +200,10 @@ class MutateTest(unittest.TestCase):
         shutil.rmtree(self.tree / "build")
         self.assertEqual(list(self.judge(*options, "--sanitize", "address", status=0).values()), ["killed"])
 
+    def test_a_variable_without_its_assignment_has_a_wrong_value(self) -> None:
+        self.write_project("int get(void) { int x; x = 7; return x; }\nint seven(void) { int y = 7; return y; }\n", "return seven() != get();")
+        self.assertEqual(self.judge(status=0), {"7: get: statement: x = 7 is dropped": "killed"})
+
     def test_memory_is_limited(self) -> None:
         self.write_project("", "return old_limit(10) != 9 && malloc(1500 << 20) == NULL;")
         self.assertEqual(list(self.judge("server", "--match", "condition", status=0).values()), ["killed"])
@@ -224,7 +230,7 @@ class MutateTest(unittest.TestCase):
 
     def test_a_stopped_build_leaves_no_process_and_no_truncated_file(self) -> None:
         makefile = (self.tree / "Makefile").read_text()
-        self.write("Makefile", "test:\n\tmkdir -p build && touch build/score && setsid sleep 600\n")
+        self.write("Makefile", "test:\n\tmkdir -p build && touch build/score.o build/score && setsid sleep 600\n")
         with subprocess.Popen([*RUN, "server"], cwd=self.tree, env=self.environment, stdout=subprocess.DEVNULL) as tool:
             wait_until((self.tree / "build/mutate/tree/build/score").exists)
             tool.kill()

@@ -12,7 +12,9 @@ import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 FOLDER = pathlib.Path("build/mutate")
-OBJECTS = ("flags", ".setup-*", "precompiled/*", *(f"{top}/**/*.[od]" for top in ("api", "server", "storage", "tests")))
+TEST_OBJECTS = ("flags", ".setup-*", "precompiled/*", "tests/**/*.[od]")
+# A dropped assignment can leave a variable uninitialized, and the compiler might then choose the value that it would have had.
+POISON_VARIABLES = "--eval=%.o: private ALL_CFLAGS += $(if $(filter tests/%,$<),,-ftrivial-auto-var-init=pattern)"
 # Programs with these names depend on no clock, so a busy machine cannot make them fail.
 DETERMINISTIC = ("raft/", "unit/server/raft/", "unit/server/sessions/", "simulation")
 # The calling make exports these, and they are not meant for the make in the copy.
@@ -72,12 +74,12 @@ class Workspace:
                     process.wait()
 
     def copy_sources(self, replaced: dict[str, bytes]) -> None:
-        """Makes the copy equal to the working tree, but for the replaced files. A new copy gets the objects of build/, too."""
+        """Makes the copy equal to the working tree, but for the replaced files. A new copy gets the tests' objects, too."""
         listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", ":!build"], text=True)
         origins = {path: pathlib.Path(path) for path in listed.split("\0") if os.path.isfile(path)}
         origins.update({"tests/run-test": HERE / "record", "tests/run-test.original": pathlib.Path("tests/run-test")})
         if not self.tree.exists():
-            for path in *filter(os.path.isfile, origins), *(path for pattern in OBJECTS for path in pathlib.Path("build").glob(pattern)):
+            for path in *filter(os.path.isfile, origins), *(path for pattern in TEST_OBJECTS for path in pathlib.Path("build").glob(pattern)):
                 (self.tree / path).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy2(path, self.tree / path)
         for copy in [path for top in self.tree.iterdir() if top.name != "build" for path in (top, *top.rglob("*"))]:
@@ -106,7 +108,8 @@ class Workspace:
         with tempfile.TemporaryDirectory(prefix="mutate.") as records, log.open("w") as output:
             environment = {"TEST_SHORT": "1", **environment, "MUTANT_RECORDS": records, "MUTANT_COUNT": str(mutant_count)}
             marker.touch()
-            has_passed = self.run(["make", f"-j{jobs}", f"SANITIZE={self.sanitizers}", *targets], environment, (0, 0, 0), output.fileno())
+            command = ["make", f"-j{jobs}", POISON_VARIABLES, f"SANITIZE={self.sanitizers}", *targets]
+            has_passed = self.run(command, environment, (0, 0, 0), output.fileno())
             marker.unlink()
             if not has_passed:
                 raise RunError(f"{log.read_text(errors='replace')}make {' '.join(targets)} fails without a mutant")
