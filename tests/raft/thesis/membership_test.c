@@ -628,6 +628,29 @@ START_TEST(one_that_lags_is_brought_up_to_its_removal) {
 }
 END_TEST
 
+/* A removed server that is not notified keeps campaigning, so the end of one farewell must not end the other. */
+START_TEST(two_servers_that_leave_at_once_both_learn_of_their_removal) {
+    const raft_node_id prompt = _i == 0 ? 4 : 5;
+    const raft_node_id late = _i == 0 ? 5 : 4;
+    struct fellows *f = lead(5);
+    ck_assert_int_eq(fellows_change(f, fellows_configuration("123", NULL)), RAFT_CHANGE_BEGUN);
+    fellows_answer(f);
+    f->dead[late] = true;
+    fellows_append_due(f);
+    raft_index removal = raft_last_index(f->h->raft);
+    fellows_pass(f, HEARTBEAT_MS);
+    ck_assert_uint_eq(f->told[prompt], removal);
+    ck_assert_uint_lt(f->told[late], removal);
+    f->dead[late] = false;
+    fellows_pass(f, HEARTBEAT_MS);
+    ck_assert_uint_eq(f->told[late], removal);
+    harness_pass(f->h, HEARTBEAT_MS);
+    assert_silent(f->h, prompt);
+    assert_silent(f->h, late);
+    fellows_stop(f);
+}
+END_TEST
+
 START_TEST(one_that_is_dead_is_left_alone_after_an_election_timeout) {
     struct fellows *f = lead(3);
     fellows_kill(f, "3");
@@ -1001,6 +1024,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, so_it_does_after_a_restart_as_long_as_a_promise_lasts);
     tcase_add_test(tcase, a_removed_server_hears_that_its_removal_is_committed_and_no_more);
     tcase_add_test(tcase, one_that_lags_is_brought_up_to_its_removal);
+    tcase_add_loop_test(tcase, two_servers_that_leave_at_once_both_learn_of_their_removal, 0, 2);
     tcase_add_test(tcase, one_that_is_dead_is_left_alone_after_an_election_timeout);
     tcase_add_test(tcase, who_leaves_counts_for_nothing);
     tcase_add_test(tcase, a_server_that_never_learnt_of_its_removal_disturbs_nobody);
