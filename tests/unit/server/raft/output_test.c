@@ -91,6 +91,21 @@ START_TEST(room_is_used_again_but_not_that_of_a_long_turn) {
 }
 END_TEST
 
+START_TEST(burst_of_messages_and_reads_leaves_no_long_arrays) {
+    struct output output;
+    output_init(&output);
+    for (size_t i = 0; i <= OUTPUT_KEPT; i++) {
+        output_message(&output, &(struct raft_message){.to = 9});
+        output_read(&output, (struct raft_read_answer){.ticket = i});
+    }
+    take(&output);
+    take(&output);
+    ck_assert_uint_le(output.turn.message_capacity + output.taken.message_capacity, OUTPUT_KEPT);
+    ck_assert_uint_le(output.turn.read_capacity + output.taken.read_capacity, OUTPUT_KEPT);
+    output_clear(&output);
+}
+END_TEST
+
 START_TEST(bytes_stay_alive_until_the_next_turn_is_taken) {
     struct output output;
     output_init(&output);
@@ -186,6 +201,7 @@ END_TEST
 START_TEST(nothing_waits_when_everything_is_on_disk) {
     struct output output;
     output_init(&output);
+    output_persisted(&output, 0); /* A host may report its newest write before it has had any. */
     ck_assert_uint_eq(output_wait_for(&output, 9), 0);
     append(&output, 1);
     take(&output);
@@ -344,6 +360,20 @@ START_TEST(compacting_entries_of_the_turn_replaces_the_log_by_what_is_left_of_it
 }
 END_TEST
 
+/* The disk does not have that entry yet, so it could not compact through it. */
+START_TEST(compacting_only_the_first_entry_of_the_turn_replaces_the_log) {
+    struct output output;
+    output_init(&output);
+    append_range(&output, 5, 6);
+    output_compact(&output, (struct raft_entry_id){5, 1});
+    const struct raft_actions *actions = take(&output);
+    assert_cut(actions, 0, 5, 0);
+    ck_assert_uint_eq(actions->entry_count, 1);
+    ck_assert_uint_eq(actions->entries[0].id.index, 6);
+    output_clear(&output);
+}
+END_TEST
+
 START_TEST(a_replaced_log_takes_the_turns_entries_and_cuts_with_it) {
     struct output output;
     output_init(&output);
@@ -408,6 +438,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, writes_are_numbered_from_one_and_only_when_there_is_something_to_write);
     tcase_add_test(tcase, a_turn_hands_out_its_own_things_only_once);
     tcase_add_test(tcase, room_is_used_again_but_not_that_of_a_long_turn);
+    tcase_add_test(tcase, burst_of_messages_and_reads_leaves_no_long_arrays);
     tcase_add_test(tcase, bytes_stay_alive_until_the_next_turn_is_taken);
     tcase_add_test(tcase, what_was_gathered_is_given_back_when_no_turn_takes_it);
     tcase_add_test(tcase, truncating_what_the_same_turn_appended_needs_nothing_on_disk);
@@ -424,6 +455,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_compaction_is_a_write_that_nothing_waits_for);
     tcase_add_test(tcase, compaction_truncation_and_entries_of_a_turn_are_one_write);
     tcase_add_test(tcase, compacting_entries_of_the_turn_replaces_the_log_by_what_is_left_of_it);
+    tcase_add_test(tcase, compacting_only_the_first_entry_of_the_turn_replaces_the_log);
     tcase_add_test(tcase, a_replaced_log_takes_the_turns_entries_and_cuts_with_it);
     tcase_add_test(tcase, after_a_replacement_entries_of_the_turn_are_truncated_in_memory);
     tcase_add_test(tcase, nothing_of_a_replaced_log_is_on_disk_before_that_write_is_done);

@@ -46,7 +46,13 @@ START_TEST(two_majorities_share_a_voter) {
 END_TEST
 
 START_TEST(without_voters_nothing_is_reached) {
-    ck_assert_uint_eq(quorum_of(NULL, 0), 0);
+    const struct raft_configuration one = harness_configuration(1, 0);
+    const struct raft_configuration none = harness_configuration(0, 0);
+    const uint64_t values[] = {7};
+    const uint64_t of_one = quorum_value(&one, value_at, values); /* Its value may remain on the stack. */
+    const uint64_t of_none = quorum_value(&none, value_at, values);
+    ck_assert_uint_eq(of_one, 7);
+    ck_assert_uint_eq(of_none, 0);
 }
 END_TEST
 

@@ -164,6 +164,88 @@ START_TEST(a_later_term_in_an_answer_ends_leadership) {
 }
 END_TEST
 
+/* §3.3. Only a granted pre-vote names a term that its sender is not in. */
+START_TEST(later_term_in_a_granted_vote_ends_the_campaign) {
+    struct harness *h = START(.voters = 3);
+    harness_win_pre_votes(h);
+    harness_answer_vote(h, harness_sent(h, 2, RAFT_REQUEST_VOTE), 9, true);
+    ck_assert_int_eq(harness_role(h), RAFT_FOLLOWER);
+    ck_assert_uint_eq(h->hard_state.term, 9);
+    harness_stop(h);
+}
+END_TEST
+
+/* The host may report the fitness in every turn. If that restarted the timer, the server would never campaign. */
+START_TEST(unchanged_fitness_does_not_postpone_the_election) {
+    struct harness *h = START(.voters = 3);
+    const uint64_t deadline_ms = raft_next_deadline_ms(h->raft);
+    harness_pass(h, deadline_ms - h->now_ms - 1);
+    raft_set_unfit(h->raft, false);
+    ck_assert_uint_eq(raft_next_deadline_ms(h->raft), deadline_ms);
+    harness_stop(h);
+}
+END_TEST
+
+/* A candidate knows no leader either, but a hint must not cut its election short. */
+START_TEST(only_a_follower_takes_the_hint_that_there_is_no_leader) {
+    struct harness *h = START(.voters = 3);
+    harness_win_pre_votes(h);
+    const uint64_t deadline_ms = raft_next_deadline_ms(h->raft);
+    raft_hint_gone(h->raft, 0);
+    ck_assert_uint_eq(raft_next_deadline_ms(h->raft), deadline_ms);
+    harness_stop(h);
+}
+END_TEST
+
+/* The smallest of many random delays would be the same on all followers, and they would split the vote. */
+START_TEST(repeated_hint_that_the_leader_is_gone_is_ignored) {
+    struct harness *h = START(.voters = 3);
+    APPEND(h, .term = 1, .prev = ID(1, 1));
+    raft_hint_gone(h->raft, 2);
+    const uint64_t deadline_ms = raft_next_deadline_ms(h->raft);
+    const size_t line_count = h->line_count;
+    for (int i = 0; i < 10; i++) {
+        raft_hint_gone(h->raft, 2);
+    }
+    ck_assert_uint_eq(raft_next_deadline_ms(h->raft), deadline_ms);
+    ck_assert_uint_eq(h->line_count, line_count);
+    harness_stop(h);
+}
+END_TEST
+
+/* The hint comes with a response from the network, so it may arrive after an election, or name any entry. */
+START_TEST(commit_hint_is_ignored_beyond_the_log_and_by_a_leader) {
+    struct harness *h = START(.voters = 3);
+    raft_hint_committed(h->raft, ID(2, 0)); /* 0 is also the term of every index outside the log. */
+    ck_assert_uint_eq(raft_commit_index(h->raft), 0);
+    harness_lead(h);
+    raft_hint_committed(h->raft, ID(1, 1));
+    ck_assert_uint_eq(raft_commit_index(h->raft), 0);
+    harness_stop(h);
+}
+END_TEST
+
+/* The host relies on this before it changes the voters: an older response does not show that the follower is still live. */
+START_TEST(only_a_response_to_a_later_request_passes_a_liveness_check) {
+    struct harness *h = LEADER(.voters = 3);
+    harness_propose(h, 1, 10);
+    const struct raft_message earlier = append_to(h, 2);
+    const raft_round round = raft_send_heartbeats(h->raft);
+    harness_turn(h);
+    const struct raft_message heartbeat = append_to(h, 2);
+    ck_assert_uint_eq(harness_sent_count(h, 3, RAFT_APPEND_ENTRIES), 1);
+    harness_succeed(h, earlier);
+    ck_assert(!raft_has_responded(h->raft, 2, round));
+    harness_succeed(h, heartbeat);
+    ck_assert(raft_has_responded(h->raft, 2, round));
+    ck_assert(!raft_has_responded(h->raft, 3, round));
+    ck_assert(!raft_has_responded(h->raft, 9, round));
+    APPEND(h, .term = 3, .prev = ID(1, 1));
+    ck_assert(!raft_has_responded(h->raft, 2, round));
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(the_largest_configuration_elects_and_commits) {
     struct harness *h = START(.voters = RAFT_MEMBERS_MAX);
     harness_lead(h);
@@ -198,6 +280,12 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_server_may_remember_what_was_committed);
     tcase_add_test(tcase, the_configuration_may_be_asked_for_without_its_index);
     tcase_add_test(tcase, a_later_term_in_an_answer_ends_leadership);
+    tcase_add_test(tcase, later_term_in_a_granted_vote_ends_the_campaign);
+    tcase_add_test(tcase, unchanged_fitness_does_not_postpone_the_election);
+    tcase_add_test(tcase, only_a_follower_takes_the_hint_that_there_is_no_leader);
+    tcase_add_test(tcase, repeated_hint_that_the_leader_is_gone_is_ignored);
+    tcase_add_test(tcase, commit_hint_is_ignored_beyond_the_log_and_by_a_leader);
+    tcase_add_test(tcase, only_a_response_to_a_later_request_passes_a_liveness_check);
     tcase_add_test(tcase, the_largest_configuration_elects_and_commits);
     tcase_add_test(tcase, a_learner_of_the_largest_configuration_knows_the_other_thirty_one);
 }

@@ -1,7 +1,7 @@
 /* The leader's side: what it sends when, and what it makes of the answers. */
 #include "tests/support/check_main.h"
 
-#include "tests/unit/server/raft/harness.h"
+#include "tests/unit/server/raft/fellows.h"
 
 START_TEST(a_new_leader_appends_an_entry_of_its_term_and_sends_it_to_all) {
     struct harness *h = START(.voters = 3, .learners = 1, .log = "12");
@@ -285,6 +285,7 @@ START_TEST(a_success_for_more_than_was_sent_is_not_believed) {
     request.append_entries.entry_count = 5;
     harness_succeed(h, request);
     ck_assert_uint_eq(harness_peer(h, 2).match_index, 2);
+    ck_assert_str_eq(h->line, "ignores a match index that was not asked for node=2");
     harness_stop(h);
 }
 END_TEST
@@ -321,6 +322,118 @@ START_TEST(a_failure_of_an_unknown_round_changes_nothing) {
 }
 END_TEST
 
+/* -- Snapshots in place of entries -- */
+
+/* Returns a leader that is sending a snapshot through entry 3 to server 2, which has acknowledged entry 2. */
+static struct harness *start_transfer(bool is_compacted, struct raft_message *out_transfer) {
+    struct harness *h = START(.voters = 3);
+    harness_lead(h);
+    harness_succeed_all(h);
+    harness_propose(h, 1, 10);
+    const struct raft_message lost = append_to(h, 2);
+    harness_succeed(h, append_to(h, 3));
+    harness_persist(h);
+    if (is_compacted) {
+        raft_compact(h->raft, 3);
+    } else {
+        raft_prefer_snapshot(h->raft, 3);
+    }
+    harness_fail(h, lost);
+    harness_pass(h, HEARTBEAT_MS);
+    *out_transfer = harness_sent(h, 2, RAFT_INSTALL_SNAPSHOT);
+    return h;
+}
+
+/* The leader decides for a snapshot once, and not again in each turn in which it waits. */
+START_TEST(failed_transfer_is_repeated_without_a_new_decision) {
+    struct raft_message transfer;
+    struct harness *h = start_transfer(_i == 0, &transfer);
+    const size_t line_count = h->line_count;
+    harness_fail(h, transfer);
+    harness_pass(h, HEARTBEAT_MS);
+    ck_assert_uint_eq(harness_sent_count(h, 2, RAFT_INSTALL_SNAPSHOT), 1);
+    ck_assert_uint_eq(h->line_count, line_count);
+    harness_stop(h);
+}
+END_TEST
+
+/* A follower that cannot store the snapshot may still catch up from the log. */
+START_TEST(entries_replace_a_withdrawn_snapshot_once_its_transfer_has_failed) {
+    struct raft_message transfer;
+    struct harness *h = start_transfer(false, &transfer);
+    raft_prefer_snapshot(h->raft, 0);
+    harness_turn(h);
+    assert_silent(h, 2);
+    harness_fail(h, transfer);
+    harness_pass(h, HEARTBEAT_MS);
+    ck_assert_uint_eq(harness_sent_count(h, 2, RAFT_INSTALL_SNAPSHOT), 0);
+    ck_assert_uint_eq(h->sent[1].to, 2); /* After the heartbeat. */
+    assert_range(h->sent[1], 2, 1);
+    harness_stop(h);
+}
+END_TEST
+
+START_TEST(failed_heartbeat_does_not_end_the_transfer_of_a_preferred_snapshot) {
+    struct raft_message transfer;
+    struct harness *h = start_transfer(false, &transfer);
+    harness_fail(h, append_to(h, 2));
+    harness_installed(h, transfer, 3);
+    ck_assert_int_eq(harness_peer(h, 2).state, RAFT_REPLICATE);
+    ck_assert_uint_eq(harness_peer(h, 2).match_index, 3);
+    harness_stop(h);
+}
+END_TEST
+
+/* -- Heartbeats for reads (§6.4) -- */
+
+START_TEST(read_sends_no_heartbeat_to_a_learner_even_if_it_responded_last) {
+    struct harness *h = START(.voters = 3, .learners = 1);
+    harness_lead(h);
+    harness_succeed_all(h);
+    ck_assert(raft_read(h->raft, 7));
+    harness_turn(h);
+    ck_assert_uint_eq(h->sent_count, 1);
+    assert_silent(h, 4);
+    harness_stop(h);
+}
+END_TEST
+
+/* Servers 4 and 5 have not responded in this term, and the new majority needs one of them. */
+START_TEST(read_takes_the_first_of_the_voters_that_have_never_responded) {
+    struct fellows *f = fellows_start_with(fellows_catching_up("12345", "6", "6", "456", NULL));
+    fellows_kill(f, "45");
+    fellows_elect(f);
+    fellows_answer(f);
+    fellows_append_due(f);
+    fellows_answer(f);
+    ck_assert(raft_read(f->h->raft, 7));
+    harness_turn(f->h);
+    ck_assert_uint_eq(harness_sent_count(f->h, 4, RAFT_APPEND_ENTRIES), 1);
+    assert_silent(f->h, 5);
+    fellows_stop(f);
+}
+END_TEST
+
+/* The majority confirmed the leader after the read had arrived, so the client need not retry. */
+START_TEST(confirmed_read_succeeds_although_the_leader_is_deposed_in_the_same_turn) {
+    struct harness *h = LEADER(.voters = 3);
+    ck_assert(raft_read(h->raft, 7));
+    harness_turn(h);
+    const struct raft_message heartbeat = append_to(h, 2);
+    raft_receive(h->raft, &(struct raft_message){.type = RAFT_APPEND_ANSWER,
+                                                 .from = 2,
+                                                 .to = 1,
+                                                 .term = heartbeat.term,
+                                                 .round = heartbeat.round,
+                                                 .append_answer = {.success = true, .match_index = 2}});
+    APPEND(h, .from = 3, .term = 3, .prev = ID(1, 1));
+    ck_assert_int_eq(harness_role(h), RAFT_FOLLOWER);
+    ck_assert_uint_eq(h->read_count, 1);
+    ck_assert(h->reads[0].ok);
+    harness_stop(h);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_new_leader_appends_an_entry_of_its_term_and_sends_it_to_all);
     tcase_add_test(tcase, a_probe_is_followed_by_nothing_until_it_is_answered);
@@ -345,6 +458,12 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_success_for_more_than_was_sent_is_not_believed);
     tcase_add_test(tcase, an_answer_to_an_unknown_round_or_of_another_term_is_ignored);
     tcase_add_test(tcase, a_failure_of_an_unknown_round_changes_nothing);
+    tcase_add_loop_test(tcase, failed_transfer_is_repeated_without_a_new_decision, 0, 2);
+    tcase_add_test(tcase, entries_replace_a_withdrawn_snapshot_once_its_transfer_has_failed);
+    tcase_add_test(tcase, failed_heartbeat_does_not_end_the_transfer_of_a_preferred_snapshot);
+    tcase_add_test(tcase, read_sends_no_heartbeat_to_a_learner_even_if_it_responded_last);
+    tcase_add_test(tcase, read_takes_the_first_of_the_voters_that_have_never_responded);
+    tcase_add_test(tcase, confirmed_read_succeeds_although_the_leader_is_deposed_in_the_same_turn);
 }
 
 CHECK_MAIN(add_tests)

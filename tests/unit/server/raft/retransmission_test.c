@@ -149,6 +149,27 @@ START_TEST(failed_probe_is_repeated_after_the_last_acknowledged_entry) {
 }
 END_TEST
 
+/* A probe after the last acknowledged entry would need a snapshot, although the follower has reported a longer log. */
+START_TEST(failed_probe_is_repeated_where_it_was_if_the_acknowledged_entry_is_compacted) {
+    struct harness *h = START(.voters = 3, .batch_entries = 1);
+    harness_lead(h);
+    harness_succeed_all(h);
+    harness_propose(h, 3, 10);
+    const struct raft_message requests[] = {h->sent[0], h->sent[1], h->sent[2]};
+    harness_succeed(h, append_to(h, 3));
+    harness_persist(h);
+    harness_fail(h, requests[0]);
+    harness_fail(h, requests[1]);
+    harness_refuse(h, requests[2], ID(MATCH + 2, 0));
+    raft_compact(h->raft, MATCH + 1);
+    harness_pass(h, HEARTBEAT_MS);
+    harness_fail(h, expect_entry(h, MATCH + 2));
+    harness_pass(h, HEARTBEAT_MS);
+    expect_entry(h, MATCH + 2);
+    harness_stop(h);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, failed_request_of_a_full_window_is_resent_with_the_next_heartbeat);
     tcase_add_test(tcase, request_that_fails_behind_an_earlier_one_is_resent_when_that_succeeds);
@@ -158,6 +179,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, rest_of_a_long_gap_is_pipelined_after_one_probe);
     tcase_add_loop_test(tcase, acknowledgements_in_any_order_cause_no_retransmission, 0, 6);
     tcase_add_test(tcase, failed_probe_is_repeated_after_the_last_acknowledged_entry);
+    tcase_add_test(tcase, failed_probe_is_repeated_where_it_was_if_the_acknowledged_entry_is_compacted);
     tcase_add_test(tcase, gap_needs_no_probe_if_nothing_is_in_flight);
 }
 

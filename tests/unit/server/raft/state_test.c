@@ -120,6 +120,20 @@ START_TEST(a_new_term_forgets_the_vote_and_the_same_term_keeps_it) {
 }
 END_TEST
 
+/* A slow turn is not counted as silence of the leader, but only as long as that server is the leader. */
+START_TEST(contact_with_a_deposed_leader_does_not_postpone_the_election) {
+    struct harness *h = START(.voters = 3);
+    RECEIVE(h, .term = 1, .prev = ID(1, 1));
+    const uint64_t deadline_ms = raft_next_deadline_ms(h->raft);
+    raft_set_time(h->raft, h->now_ms + HEARTBEAT_MS);
+    raft_receive(h->raft, &(struct raft_message){.type = RAFT_VOTE_ANSWER, .from = 3, .to = 1, .term = 2});
+    harness_pass(h, HEARTBEAT_MS);
+    ck_assert_uint_eq(raft_leader(h->raft), 0);
+    ck_assert_uint_eq(raft_next_deadline_ms(h->raft), deadline_ms);
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(a_line_that_is_too_long_is_cut) {
     struct harness *h = START(.voters = 3);
     char text[2 * HARNESS_LINE_MAX];
@@ -140,6 +154,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_outgoing_voter_is_a_peer_once);
     tcase_add_test(tcase, there_is_room_for_the_peers_of_who_is_no_member_of_the_largest_configuration);
     tcase_add_test(tcase, a_new_term_forgets_the_vote_and_the_same_term_keeps_it);
+    tcase_add_test(tcase, contact_with_a_deposed_leader_does_not_postpone_the_election);
     tcase_add_test(tcase, a_line_that_is_too_long_is_cut);
 }
 
