@@ -70,6 +70,8 @@ class RunnerTest(unittest.TestCase):
             ("Ran 0 tests in 0.000s\n\nOK", 0, "0 passed, 1 failed, 0 skipped"),
             ("ℹ tests 9\nℹ pass 7\nℹ fail 0\nℹ cancelled 0\nℹ skipped 2", 0, "7 passed, 0 failed, 2 skipped"),
             ("ok 1: it starts\nok 2: it stops\nskipped: no systemd", 0, "2 passed, 0 failed, 1 skipped"),
+            ("ok 1: A#a()\nFAIL: A#b()\n[   1 containers failed  ]\n[   2 tests failed  ]", 1, "1 passed, 3 failed, 0 skipped"),
+            ("[   0 tests failed  ]", 0, "0 passed, 1 failed, 0 skipped"),
             ("skipped: no engine", 0, "0 passed, 0 failed, 1 skipped"),
             ("test_a (Case.test_a) ... skipped: no IPv6\nok\nRan 1 test in 0.1s\nOK", 0, "0 passed, 0 failed, 1 skipped"),
             ("Ran 1 test in 0.1s\nOK (expected failures=1)", 0, "1 passed, 0 failed, 0 skipped"),
