@@ -8,6 +8,7 @@
 // RAFTD_URLS lists the nodes, separated by commas or spaces; RAFTD_TOKEN is the access token.
 // Exit codes: 1 rejected, 2 usage error, 3 gave up.
 // -Djavax.net.ssl.trustStore names your own certificate authority.
+// For keys, locks and live copies, use the client in api/java (docs/java.md).
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.BufferedReader;
