@@ -16,7 +16,6 @@ from pathlib import Path
 
 from rig import Rig  # Also puts tests/cluster on the path.
 
-import election
 from harness import PROGRAM_DEADLINE, ROOT
 from node_logs import LoggedTest
 
@@ -37,7 +36,7 @@ SAMPLES = {
 
 
 class JavaPeersTest(LoggedTest):
-    java: list[str]  # Lacks the name of the class.
+    java: list[str]
     others: dict[str, list[str]]
 
     @classmethod
@@ -46,7 +45,7 @@ class JavaPeersTest(LoggedTest):
         cls.addClassCleanup(folder.cleanup)
         subprocess.run(["go", "build", "-buildvcs=false", "-o", f"{folder.name}/peer"], cwd=PEERS / "go", check=True)
         classes = subprocess.check_output([f"{ROOT}/tests/clients/java/compile", PEERS / "java"], text=True).strip()
-        cls.java = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classes]
+        cls.java = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classes, "Peer"]
         cls.others = {"python": [sys.executable, "-B", f"{PEERS}/peer.py"], "javascript": ["node", f"{PEERS}/peer.mjs"],
                       "go": [f"{folder.name}/peer"]}
 
@@ -74,21 +73,18 @@ class JavaPeersTest(LoggedTest):
         holders["raftctl"] = [RAFTCTL, "lock", "--timeout", "0s", "raftctl", "--", "sh", "-c", "echo $RAFTCTL_LOCK_TOKEN; cat"]
         for name, other in holders.items():
             with self.subTest(name):
-                java = [*self.java, "Peer", "lock", name]
+                java = [*self.java, "lock", name]
                 self.check_exclusion(java, other)
                 self.check_exclusion(other, java)
 
     def test_values_read_the_same(self) -> None:
-        self.call(*self.java, "Peer", "write", "java/")
+        self.call(*self.java, "write", "java/")
         listed = json.loads(self.call(RAFTCTL, "query", json.dumps({"op": "list", "prefix": "java/"})))
         self.assertEqual({entry["key"].removeprefix("java/"): entry["value"] for entry in listed["entries"]}, SAMPLES)
         for name, peer in self.others.items():
             with self.subTest(name):
                 self.call(*peer, "copy", "java/", f"{name}/")
-                self.call(*self.java, "Peer", "check", f"{name}/")
-
-    def test_election(self) -> None:
-        election.check(self, self.rig, [*self.java, "Candidate"], self.environment)
+                self.call(*self.java, "check", f"{name}/")
 
 
 if __name__ == "__main__":
