@@ -37,6 +37,7 @@ START_TEST(what_was_truncated_has_not_passed) {
     cluster_clock_lead(&clock, 1, 1000);
     ck_assert_uint_eq(cluster_clock_stamp(&clock, 1010), 10);
     ck_assert_uint_eq(cluster_clock_stamp(&clock, 9010), 8010); /* Nobody else ever has this one. */
+    cluster_clock_see(&clock, 8010);
     cluster_clock_truncate(&clock, 10);
     cluster_clock_see(&clock, 50);
     cluster_clock_lead(&clock, 3, 9100);

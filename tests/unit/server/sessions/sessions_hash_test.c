@@ -132,6 +132,28 @@ START_TEST(of_a_long_result_every_byte_counts_and_where_it_is) {
 }
 END_TEST
 
+/* The hash is a query's ETag, which a client may send to a node of another version. From 64 KiB on it has four parts. */
+START_TEST(hash_of_a_result_is_the_same_in_each_version) {
+    static const struct {
+        size_t size;
+        struct sessions_hash hash;
+    } rows[] = {
+        {65535, {UINT64_C(0x0a18c1bd40d6a3ce), UINT64_C(0x9a2945ce3f941c26)}},
+        {65536, {UINT64_C(0xf4fe5d672d185269), UINT64_C(0xd49b110733e4301a)}},
+        {65571, {UINT64_C(0x28853e4131393db1), UINT64_C(0x4c9ac1504cd05044)}},
+    };
+    static char text[66000];
+    for (size_t i = 0; i < sizeof text; i++) {
+        text[i] = (char)(i % 127);
+    }
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const struct sessions_hash hash = sessions_hash_of_result((struct json_span){.data = text, .size = rows[i].size});
+        ck_assert_msg(sessions_hash_equal(hash, rows[i].hash), "%zu bytes: %016llx %016llx", rows[i].size,
+                      (unsigned long long)hash.high, (unsigned long long)hash.low);
+    }
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, hashes_are_what_they_always_were);
     tcase_add_test(tcase, both_halves_count);
@@ -139,6 +161,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, texts_that_differ_a_little_have_nothing_in_common);
     tcase_add_test(tcase, one_bit_turns_about_half_of_all);
     tcase_add_test(tcase, of_a_long_result_every_byte_counts_and_where_it_is);
+    tcase_add_test(tcase, hash_of_a_result_is_the_same_in_each_version);
 }
 
 CHECK_MAIN(add_tests)

@@ -320,6 +320,66 @@ START_TEST(a_result_that_is_no_json_is_cut) {
 }
 END_TEST
 
+/* The node uses both queries before an entry is applied. A wrong result would run a retry again, or reject a new command.
+ */
+START_TEST(queries_predict_the_verdict) {
+    enum { OPEN = 1, UNUSED = 2, CLOSED = 3 };
+    static const struct {
+        struct sessions_origin origin;
+        enum sessions_verdict verdict;
+    } rows[] = {
+        {{.session = 0}, SESSIONS_APPLY},
+        {{.key = "new", .key_size = 3}, SESSIONS_APPLY},
+        {{.key = "same", .key_size = 4}, SESSIONS_DUPLICATE},
+        {{.key = "other", .key_size = 5}, SESSIONS_KEY_REUSED},
+        {{.session = OPEN, .sequence = 4}, SESSIONS_STALE},
+        {{.session = OPEN, .sequence = 5}, SESSIONS_DUPLICATE},
+        {{.session = OPEN, .sequence = 6}, SESSIONS_APPLY},
+        {{.session = UNUSED, .sequence = 0}, SESSIONS_STALE},
+        {{.session = CLOSED, .sequence = 5}, SESSIONS_EXPIRED},
+        {{.session = CLOSED, .sequence = UINT64_MAX}, SESSIONS_EXPIRED},
+    };
+    struct log log = log_begin();
+    for (uint64_t session = OPEN; session <= CLOSED; session++) {
+        ck_assert_uint_eq(log_open(&log), session);
+    }
+    log_session(&log, OPEN, 5, "1");
+    log_session(&log, CLOSED, 5, "1");
+    log_close(&log, CLOSED);
+    log_key(&log, "same", "{}", "1");
+    log_key(&log, "other", "[]", "1");
+    const struct json_span command = json_span_of("{}");
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const struct sessions_origin *origin = &rows[i].origin;
+        struct sessions_answer first = {.sequence = origin->sequence}; /* Left over from another session. */
+        const bool would_apply = sessions_would_apply(log.sessions, origin);
+        const bool is_retry = sessions_find_first(log.sessions, origin, command, &first);
+        ck_assert_int_eq(log_propose(&log, *origin, command, NULL), rows[i].verdict);
+        ck_assert_msg(would_apply == (rows[i].verdict == SESSIONS_APPLY), "row %zu", i);
+        ck_assert_msg(is_retry == (rows[i].verdict == SESSIONS_DUPLICATE), "row %zu", i);
+        ck_assert(!is_retry || first.id.index == log.answer.id.index);
+    }
+    log_end(&log);
+}
+END_TEST
+
+/* A retry must not succeed after the client was told that its command had failed. */
+START_TEST(retry_gets_the_refusal_of_a_service_again) {
+    struct log log = log_begin();
+    const struct json_span command = json_span_of("{}");
+    const struct sessions_origin origins[] = {{.key = "k", .key_size = 1}, {.session = log_open(&log), .sequence = 1}};
+    for (size_t i = 0; i < sizeof origins / sizeof *origins; i++) {
+        const struct raft_entry_id id = {.index = ++log.index, .term = 7};
+        ck_assert_int_eq(sessions_begin(log.sessions, &origins[i], command, &log.answer), SESSIONS_APPLY);
+        sessions_end_refusal(log.sessions, &origins[i], command, id, json_span_of("\"sold out\""));
+        ck_assert_int_eq(log_propose(&log, origins[i], command, &command), SESSIONS_DUPLICATE);
+        ck_assert(log.answer.is_refusal);
+        log_answered(&log, id.index, origins[i].sequence, "\"sold out\"");
+    }
+    log_end(&log);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_without_origin_is_always_applied);
     tcase_add_test(tcase, a_retried_key_gets_the_first_answer);
@@ -341,6 +401,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_session_opened_twice_begins_anew);
     tcase_add_test(tcase, a_result_that_is_too_large_is_cut);
     tcase_add_test(tcase, a_result_that_is_no_json_is_cut);
+    tcase_add_test(tcase, queries_predict_the_verdict);
+    tcase_add_test(tcase, retry_gets_the_refusal_of_a_service_again);
 }
 
 CHECK_MAIN(add_tests)
