@@ -122,6 +122,21 @@ START_TEST(a_floor_that_cannot_be_made_or_written_is_told) {
 }
 END_TEST
 
+/* A running node retries the repair of a lost file at each check, and would run out of descriptors. */
+START_TEST(failed_creation_leaks_no_descriptor) {
+    struct fixture fixture = fixture_create();
+    const int directory = open(fixture.base, O_PATH); /* fsync fails on it. */
+    const int lowest_free = dup(directory);
+    close(lowest_free);
+    const struct floor floor = example();
+    ck_assert_int_eq(floor_create(directory, &floor), -1);
+    ck_assert_int_eq(faccessat(directory, FLOOR_NAME, F_OK, 0), 0);
+    ck_assert_int_eq(fcntl(lowest_free, F_GETFD), -1);
+    close(directory);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_floor_comes_back_as_it_went_in);
     tcase_add_test(tcase, any_flipped_bit_makes_it_unreadable);
@@ -132,6 +147,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_later_write_of_an_earlier_term_is_damage);
     tcase_add_test(tcase, a_file_is_made_and_rewritten_in_place);
     tcase_add_test(tcase, a_floor_that_cannot_be_made_or_written_is_told);
+    tcase_add_test(tcase, failed_creation_leaks_no_descriptor);
 }
 
 CHECK_MAIN(add_tests)

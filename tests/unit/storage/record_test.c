@@ -453,11 +453,26 @@ START_TEST(a_key_tells_its_kind) {
         ck_assert_int_eq((int)record_key_kind(key.bytes, key.size, &index), kind);
     }
     ck_assert_int_eq(record_key_kind("", 0, &index), RECORD_UNKNOWN);
+    ck_assert_int_eq(record_key_kind("\0", 1, &index), RECORD_UNKNOWN);
     ck_assert_int_eq(record_key_kind("x", 1, &index), RECORD_UNKNOWN);
     ck_assert_int_eq(record_key_kind("e", 1, &index), RECORD_UNKNOWN);
     ck_assert_int_eq(record_key_kind("e1234567", 8, &index), RECORD_UNKNOWN);
     ck_assert_int_eq(record_key_kind("e123456789", 10, &index), RECORD_UNKNOWN);
     ck_assert_int_eq(record_key_kind("f12345678", 9, &index), RECORD_UNKNOWN);
+}
+END_TEST
+
+START_TEST(identity_needs_a_node_id_in_range) {
+    const raft_node_id ids[] = {0, 1, RAFT_NUMBER_MAX, RAFT_NUMBER_MAX + 1};
+    const enum record_error errors[] = {RECORD_VALUE, RECORD_OK, RECORD_OK, RECORD_VALUE};
+    for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
+        char value[RECORD_SMALL_MAX];
+        struct storage_identity identity = {.node_id = 1};
+        const size_t size = record_encode_identity(&identity, value);
+        bytes_put_u64(value + 1, ids[i]);
+        reseal(record_key(RECORD_IDENTITY), value, size);
+        ck_assert_int_eq(record_decode_identity(value, size, &identity), errors[i]);
+    }
 }
 END_TEST
 
@@ -486,6 +501,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, small_records_with_a_byte_too_many_or_too_few_are_refused);
     tcase_add_test(tcase, keys_sort_by_index_and_before_all_others);
     tcase_add_test(tcase, a_key_tells_its_kind);
+    tcase_add_test(tcase, identity_needs_a_node_id_in_range);
 }
 
 CHECK_MAIN(add_tests)

@@ -1,6 +1,7 @@
 #include "storage/leveldb/batch.h"
 
 #include "server/base/memory.h"
+#include "storage/packing.h"
 #include "tests/support/check_main.h"
 
 #include <stdio.h>
@@ -123,6 +124,55 @@ START_TEST(destroying_nothing_does_nothing) {
 }
 END_TEST
 
+/* Fills `batch` with two commands of these sizes, for an empty log. Each is the start of a JSON string of letters. */
+static void fill_with_commands(struct batch *batch, struct storage_write write, uint32_t first_size, uint32_t second_size) {
+    static char text[1 << 16];
+    memset(text, 'a', sizeof text);
+    text[0] = '"';
+    const struct raft_entry entries[] = {{.id = {1, 1}, .type = RAFT_COMMAND, .size = first_size, .data = text},
+                                         {.id = {2, 1}, .type = RAFT_COMMAND, .size = second_size, .data = text}};
+    struct storage_state before = ending_with(0);
+    struct storage_state after = ending_with(2);
+    before.sequential = after.sequential = write.sequential;
+    write.entries = entries;
+    write.entry_count = 2;
+    batch_fill(batch, &write, &before, &after, (struct record_newest_write){.number = 2});
+}
+
+/* Releases before feature level 1 cannot read a shared record. Its size is limited because a read of one entry reads all.
+ */
+START_TEST(entries_share_a_record_of_up_to_64_kib_if_the_write_allows_it) {
+    struct batch *batch = batch_create();
+    const uint32_t overhead = (uint32_t)record_run_room(&(struct raft_entry){.size = 0});
+    const uint32_t half = (32 << 10) - overhead;
+    fill_with_commands(batch, (struct storage_write){.share_records = false}, 10, 10);
+    expect(batch, "e1= e2= w= ");
+    fill_with_commands(batch, (struct storage_write){.share_records = true}, half, half);
+    expect(batch, "e2= w= ");
+    fill_with_commands(batch, (struct storage_write){.share_records = true}, half, half + 1);
+    expect(batch, "e1= e2= w= ");
+    batch_destroy(batch);
+}
+END_TEST
+
+static void add_version(void *context, const char *key, size_t key_size, const char *value, size_t value_size) {
+    (void)key;
+    (void)key_size;
+    (void)value_size;
+    sprintf((char *)context + strlen(context), "%d ", value[0]);
+}
+
+/* Packing needs a quote and PACKING_RUN_MIN letters. A shorter entry keeps the smaller head of version 2. */
+START_TEST(only_an_entry_that_can_be_packed_gets_the_packed_version) {
+    struct batch *batch = batch_create();
+    char versions[20] = "";
+    fill_with_commands(batch, (struct storage_write){.sequential = true}, PACKING_RUN_MIN, PACKING_RUN_MIN + 1);
+    leveldb_writebatch_iterate(batch->batch, versions, add_version, add_deletion);
+    ck_assert_str_eq(versions, "2 5 ");
+    batch_destroy(batch);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, every_batch_says_what_the_newest_write_is);
     tcase_add_test(tcase, only_what_changes_is_written);
@@ -131,6 +181,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_replacement_deletes_what_would_look_like_entries_of_the_new_log);
     tcase_add_test(tcase, memory_of_a_large_batch_is_given_back_with_the_next);
     tcase_add_test(tcase, destroying_nothing_does_nothing);
+    tcase_add_test(tcase, entries_share_a_record_of_up_to_64_kib_if_the_write_allows_it);
+    tcase_add_test(tcase, only_an_entry_that_can_be_packed_gets_the_packed_version);
 }
 
 CHECK_MAIN(add_tests)

@@ -4,6 +4,7 @@
 #include "tests/support/short_form.h"
 #include "tests/unit/storage/fixture.h"
 
+#include <glob.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -455,6 +456,32 @@ START_TEST(a_table_damaged_while_the_store_is_open_is_seen_by_every_reading) {
 }
 END_TEST
 
+/* Returns the number of the .log that LevelDB writes to. */
+static unsigned long find_newest_log(const struct fixture *fixture) {
+    char pattern[FIXTURE_PATH];
+    glob_t found;
+    fixture_path(pattern, fixture, "log.db/*.log");
+    ck_assert_int_eq(glob(pattern, 0, NULL, &found), 0);
+    const unsigned long number = strtoul(strrchr(found.gl_pathv[found.gl_pathc - 1], '/') + 1, NULL, 10);
+    globfree(&found);
+    return number;
+}
+
+/* If all members wrote a table at the same entry, no majority would sync quickly then. 3 MiB fill only node 4's buffer. */
+START_TEST(members_start_a_table_at_different_entries) {
+    const raft_node_id node_id = _i == 0 ? 1 : 4;
+    struct fixture fixture = fixture_create();
+    struct storage *storage = NULL;
+    ck_assert_int_eq(storage_open(fixture.data, node_id, NULL, NULL, &storage, NULL), STORAGE_OK);
+    const unsigned long log = find_newest_log(&fixture);
+    fixture_append(storage, 1, 3, 1 << 20);
+    fixture_append(storage, 1, 1, 10);
+    ck_assert_int_eq(find_newest_log(&fixture) > log, node_id == 4);
+    storage_close(storage);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, random_writes_leave_what_they_leave_in_memory_also_after_reopening, 0,
                         is_short_form() ? 2 : SEEDS);
@@ -469,6 +496,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_flipped_bit_of_a_table_is_damage_or_without_effect);
     tcase_add_test(tcase, a_missing_emptied_or_cut_table_is_damage);
     tcase_add_test(tcase, a_table_damaged_while_the_store_is_open_is_seen_by_every_reading);
+    tcase_add_loop_test(tcase, members_start_a_table_at_different_entries, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

@@ -6,6 +6,7 @@
 #include "tests/unit/storage/fixture.h"
 
 #include <errno.h>
+#include <sys/file.h>
 
 static struct fixture fixture;
 static struct storage *storage;
@@ -67,15 +68,16 @@ START_TEST(interrupted_salvage_loses_nothing) {
         const struct storage_check check = storage_check(storage, true);
         report = inject_end();
         ck_assert(report.hit || check.repaired[0] != '\0');
+        char copy[FIXTURE_PATH];
+        fixture_path(copy, &fixture, "log.db/salvage");
+        ck_assert(report.hit || access(copy, F_OK) != 0); /* Without waiting for the next start. */
         storage_close(storage);
 
         struct contents after;
         enum storage_error error;
         struct storage_message message;
-        char copy[FIXTURE_PATH];
         ck_assert_msg(contents_read(&fixture, &after, &error, &message), "%s: %s", report.what, message.text);
         ck_assert_msg(contents_equal(&before, &after), "%s", report.what);
-        fixture_path(copy, &fixture, "log.db/salvage");
         ck_assert_msg(access(copy, F_OK) != 0, "%s leaves the copy", report.what);
         free(before.text);
         free(after.text);
@@ -84,9 +86,49 @@ START_TEST(interrupted_salvage_loses_nothing) {
 }
 END_TEST
 
+/* A start needs `identity`, and would accept a truncated log without `floor`. */
+START_TEST(deleted_floor_or_identity_is_written_again) {
+    const char *const name = _i == 0 ? "floor" : "identity";
+    char path[FIXTURE_PATH];
+    open_store();
+    struct image before = image_take(&fixture);
+    fixture_path(path, &fixture, name);
+    ck_assert_int_eq(unlink(path), 0);
+    const struct storage_check check = storage_check(storage, false);
+    ck_assert_str_eq(check.repaired, name);
+    ck_assert_str_eq(check.lost, "");
+    struct image after = image_take(&fixture);
+    ck_assert_uint_eq(image_find(&after, name)->size, image_find(&before, name)->size);
+    ck_assert_mem_eq(image_find(&after, name)->bytes, image_find(&before, name)->bytes, image_find(&before, name)->size);
+    image_destroy(&before);
+    image_destroy(&after);
+    storage_close(storage);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
+/* Two nodes may now write to one directory, and the operator must learn why this one repairs nothing. */
+START_TEST(lock_that_another_node_has_taken_is_reported) {
+    char path[FIXTURE_PATH];
+    open_store();
+    fixture_path(path, &fixture, "lock");
+    ck_assert_int_eq(unlink(path), 0);
+    const int lock = open(path, O_RDWR | O_CREAT, 0600);
+    ck_assert_int_eq(flock(lock, LOCK_EX | LOCK_NB), 0);
+    const struct storage_check check = storage_check(storage, true);
+    ck_assert(check.is_detached);
+    ck_assert_str_eq(check.lost, "lock");
+    close(lock);
+    storage_close(storage);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, failed_calls_and_a_torn_manifest_raise_no_alarm, 0, 5);
     tcase_add_loop_test(tcase, interrupted_salvage_loses_nothing, 0, 2);
+    tcase_add_loop_test(tcase, deleted_floor_or_identity_is_written_again, 0, 2);
+    tcase_add_test(tcase, lock_that_another_node_has_taken_is_reported);
 }
 
 CHECK_MAIN(add_tests)

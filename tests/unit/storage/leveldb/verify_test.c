@@ -52,6 +52,16 @@ static void scene_expect(struct scene *scene, enum storage_error expected, const
     fixture_destroy(&scene->fixture);
 }
 
+/* Checks the entries from `first` on, and leaves the scene open. */
+static void expect_damage_from(const struct scene *scene, raft_index first, const char *reason) {
+    struct storage_state state;
+    struct record_newest_write newest;
+    struct storage_message message = {""};
+    ck_assert_int_eq(verify_facts(scene->database, &state, &newest, &message), STORAGE_OK);
+    ck_assert_int_eq(verify_entries(scene->database, &state, first, &message), STORAGE_DAMAGED);
+    ck_assert_msg(strstr(message.text, reason) != NULL, "%s", message.text);
+}
+
 static void put_entry(struct scene *scene, raft_index index, raft_term term) {
     char value[64];
     struct raft_entry entry = {.id = {.index = index, .term = term}, .type = RAFT_COMMAND, .size = 1, .data = "1"};
@@ -111,6 +121,7 @@ END_TEST
 START_TEST(a_missing_last_entry_is_damage) {
     struct scene scene = scene_create();
     delete_key(&scene, record_entry_key(4));
+    expect_damage_from(&scene, 4, "the log ends with entry 3 of");
     scene_expect(&scene, STORAGE_DAMAGED,
                  "the log ends with entry 3 of term 2, but the newest write left entry 4 of term 2");
 }
@@ -232,6 +243,7 @@ START_TEST(a_term_before_that_of_the_base_is_damage) {
     put(&scene, record_key(RECORD_HARD_STATE), value, record_encode_hard_state((struct raft_hard_state){.term = 3}, value));
     put_base(&scene, 2, 3);
     put_snapshot(&scene, 2, 3);
+    expect_damage_from(&scene, 3, "entry 3 has term 2, but follows an entry of term 3"); /* A node starts reading there. */
     scene_expect(&scene, STORAGE_DAMAGED, "entry 3 has term 2, but follows an entry of term 3");
 }
 END_TEST
@@ -305,6 +317,21 @@ START_TEST(an_identity_of_another_store_is_damage) {
 }
 END_TEST
 
+/* The index after it wraps to 0, so every entry seems to have been appended later. */
+START_TEST(newest_write_with_the_highest_index_is_damage) {
+    struct scene scene = scene_create();
+    char value[RECORD_SMALL_MAX];
+    for (raft_index index = 1; index <= 4; index++) {
+        delete_key(&scene, record_entry_key(index));
+    }
+    const struct raft_entry entry = {.id = {1, 1}, .type = RAFT_NOOP};
+    put(&scene, record_sequential_key(1), value, record_encode_entry(&entry, value));
+    const struct record_newest_write newest = {.number = 3, .last = {UINT64_MAX, 2}, .sequential = true};
+    put(&scene, record_key(RECORD_NEWEST_WRITE), value, record_encode_newest_write(newest, value));
+    scene_expect(&scene, STORAGE_DAMAGED, "this node's data is damaged");
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_untouched_store_is_whole);
     tcase_add_test(tcase, an_entry_that_fails_its_checksum_is_named);
@@ -328,6 +355,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_log_that_ends_before_the_snapshot_is_dropped);
     tcase_add_test(tcase, a_record_of_a_newer_version_is_not_called_damage);
     tcase_add_test(tcase, an_identity_of_another_store_is_damage);
+    tcase_add_test(tcase, newest_write_with_the_highest_index_is_damage);
 }
 
 CHECK_MAIN(add_tests)

@@ -196,15 +196,15 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_intact_store_drops_tables);
     tcase_add_test(tcase, no_table_is_dropped_if_the_log_was_emptied);
     tcase_add_test(tcase, no_table_is_dropped_without_disk_space);
+    tcase_add_test(tcase, lazy_compaction_merges_the_tables_that_a_drop_has_left);
+    tcase_add_test(tcase, a_write_that_failed_just_before_a_drop_still_fails_the_store);
     if (is_short_form()) {
         return;
     }
     tcase_add_test(tcase, lazy_compaction_leaves_tables_for_a_later_drop);
-    tcase_add_test(tcase, lazy_compaction_merges_the_tables_that_a_drop_has_left);
     tcase_add_loop_test(tcase, no_table_is_dropped_if_files_were_deleted, 0, 5);
     tcase_add_test(tcase, no_table_is_dropped_while_the_manifest_ends_within_a_record);
     tcase_add_loop_test(tcase, no_table_is_dropped_if_files_cannot_be_opened, 0, 2);
-    tcase_add_test(tcase, a_write_that_failed_just_before_a_drop_still_fails_the_store);
 }
 
 CHECK_MAIN(add_tests)
