@@ -1,0 +1,107 @@
+package raftd;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static raftd.Checks.await;
+import static raftd.Fault.holdRequest;
+import static raftd.Fault.reject;
+import static raftd.Fault.staySilent;
+import static raftd.Option.ttl;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalLong;
+import org.junit.jupiter.api.Test;
+
+/** The competition for a lock in the background. */
+final class ElectionTest extends ClientTestCase {
+    @Test
+    void electReturnsBeforeAnyNodeResponds() {
+        rig.inject(holdRequest().always());
+        Election election = db.elect("lock", LONG_TTL);
+        assertFalse(election.isLeader());
+        assertEquals(OptionalLong.empty(), election.fence());
+        rig.clearFaults();
+        await("the election", election::isLeader);
+    }
+
+    @Test
+    void leaderHoldsTheLockOfItsName() {
+        Election election = db.elect("lock", LONG_TTL);
+        await("the election", election::isLeader);
+        assertEquals(OptionalLong.of(direct.entry("lock").orElseThrow().modified()), election.fence());
+        assertEquals(Optional.empty(), direct.tryLock("lock", Duration.ZERO));
+        election.close();
+        assertFalse(election.isLeader());
+        assertNull(stored("lock"));
+        election.close();
+    }
+
+    @Test
+    void closeHandsOverToACandidate() {
+        Election first = direct.elect("lock", LONG_TTL);
+        await("the first", first::isLeader);
+        long fence = first.fence().orElseThrow();
+        Election second = db.elect("lock", LONG_TTL);
+        rig.awaitRequests("watch", 1);
+        assertFalse(second.isLeader());
+        first.close();
+        await("the second", second::isLeader);
+        assertTrue(second.fence().orElseThrow() > fence);
+    }
+
+    @Test
+    void leaderResignsBeforeTheNextHolderStartsAndThenCompetesAgain() {
+        Election election = db.elect("lock", ttl(Duration.ofSeconds(3)));
+        await("the election", election::isLeader);
+        rig.inject(holdRequest().always());
+        long fence;
+        try (HeldLock lock = direct.lock("lock", LONG_TTL)) {
+            assertFalse(election.isLeader());
+            fence = lock.fence();
+            rig.clearFaults();
+        }
+        await("the next term", () -> election.fence().orElse(0) > fence);
+    }
+
+    @Test
+    void electionGoesOnAfterAnyError() {
+        direct.put("lock", "never expires");
+        rig.inject(reject(401, "unauthorized"));
+        Election election = db.elect("lock", LONG_TTL);
+        rig.awaitRequests("\"get\"", 1);
+        direct.delete("lock");
+        await("the election", election::isLeader);
+    }
+
+    @Test
+    void closeEndsTheWaitOfACandidate() {
+        HeldLock holder = direct.lock("lock", LONG_TTL);
+        Election election = db.elect("lock", LONG_TTL);
+        rig.awaitRequests("watch", 1);
+        int stream = rig.requests("watch").get(0).port();
+        election.close();
+        await("the stream to close", () -> !rig.clientPorts().contains(stream));
+        holder.close();
+    }
+
+    @Test
+    void closeUndoesAnAcquisitionInProgress() {
+        rig.inject(staySilent().matching(CREATION).always());
+        Election election = db.elect("lock", LONG_TTL);
+        await("the key", () -> stored("lock") != null);
+        election.close();
+        assertNull(stored("lock"));
+    }
+
+    @Test
+    void closeAfterALossThrowsNothing() {
+        Election election = db.elect("lock", LONG_TTL);
+        await("the election", election::isLeader);
+        direct.put("lock", "other");
+        election.close();
+        assertEquals("\"other\"", stored("lock"));
+    }
+}

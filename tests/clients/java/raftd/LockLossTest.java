@@ -1,0 +1,114 @@
+package raftd;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertThrowsExactly;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static raftd.Checks.assertLost;
+import static raftd.Checks.await;
+import static raftd.Fault.holdRequest;
+import static raftd.Fault.reject;
+import static raftd.Option.timeout;
+import static raftd.Option.ttl;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+/** How the holder of a lock learns of its loss, and of the reason. */
+final class LockLossTest extends ClientTestCase {
+    /** A renewal is due after 2 s, and has almost 3 s to succeed. */
+    private static final Option TTL = ttl(Duration.ofSeconds(6));
+
+    @Test
+    void rejectedRenewalLosesTheLockButDoesNotInterruptItsHolder() {
+        HeldLock lock = db.lock("lock", TTL);
+        direct.put("lock", "other");
+        awaitLoss(lock);
+        assertFalse(lock.isHeld());
+        assertFalse(Thread.currentThread().isInterrupted());
+        assertLost("another client has changed it", lock);
+        assertEquals("\"other\"", stored("lock"));
+    }
+
+    @Test
+    void lossOnASilentConnectionIsSignaledBeforeTheNextHolderStarts() {
+        HeldLock first = db.lock("lock", TTL);
+        CompletableFuture<Void> lost = first.lost().toCompletableFuture(); // From now on, only a timer completes it.
+        rig.inject(holdRequest().matching(RENEWAL).always());
+        HeldLock second = direct.lock("lock", LONG_TTL);
+        assertTrue(lost.isDone());
+        assertLost("not renewed in time", first);
+        second.close();
+    }
+
+    @Test
+    void lossInAnOutageNamesTheErrorOfTheNodes() {
+        HeldLock lock = db.lock("lock", TTL);
+        rig.inject(reject(503, "no_leader").matching(RENEWAL).always());
+        awaitLoss(lock);
+        assertLost("no_leader", lock);
+    }
+
+    @Test
+    void closeDetectsALossAndDoesNotHideTheExceptionOfTheBlock() {
+        Exception thrown = assertThrows(IllegalStateException.class, () -> {
+            try (HeldLock lock = db.lock("lock", LONG_TTL)) {
+                direct.delete("lock", Option.ifModified(lock.fence()));
+                throw new IllegalStateException();
+            }
+        });
+        assertInstanceOf(LockLostException.class, thrown.getSuppressed()[0]);
+    }
+
+    @Test
+    void anotherClusterLosesAllLocks() {
+        HeldLock first = db.lock("a", LONG_TTL);
+        HeldLock second = db.lock("b", LONG_TTL);
+        CompletableFuture<Void> lost = second.lost().toCompletableFuture();
+        rig.replaceCluster();
+        assertLost("another cluster", first);
+        await("the signal", lost::isDone);
+        assertFalse(second.isHeld());
+        assertLost("another cluster", second);
+    }
+
+    @Test
+    void callerCannotCompleteTheSignal() {
+        try (HeldLock lock = db.lock("lock", LONG_TTL)) {
+            lock.lost().toCompletableFuture().complete(null);
+            assertFalse(isLossSignaled(lock));
+        }
+    }
+
+    @Test
+    void callbackThatBlocksDelaysNeitherTimeoutsNorOtherSignals() {
+        CompletableFuture<Void> testEnded = new CompletableFuture<>();
+        closeAfterTest(() -> testEnded.complete(null));
+        CompletableFuture<Void> blocked = new CompletableFuture<>();
+        db.lock("a", ttl(Duration.ofSeconds(3))).lost().thenRun(() -> {
+            blocked.complete(null);
+            testEnded.join();
+        });
+        CompletableFuture<Void> other = db.lock("b", ttl(Duration.ofSeconds(4))).lost().toCompletableFuture();
+        rig.inject(holdRequest().always());
+        await("the callback", blocked::isDone);
+        assertThrowsExactly(UnavailableException.class, Background.start(() -> db.entry("k", timeout(BRIEF)))::get);
+        await("the other signal", other::isDone);
+    }
+
+    @Test
+    void callbackMayUseTheClientAndCloseItsLock() {
+        HeldLock lock = db.lock("lock", TTL);
+        CompletableFuture<Void> callback = lock.lost().thenRun(() -> {
+            db.add("n", 1);
+            assertLost("", lock);
+        }).toCompletableFuture();
+        direct.delete("lock");
+        await("the callback", callback::isDone);
+        callback.join();
+        assertEquals("1", stored("n"));
+    }
+}

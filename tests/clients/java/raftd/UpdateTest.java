@@ -1,0 +1,155 @@
+package raftd;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static raftd.Checks.assertConflict;
+import static raftd.Checks.assertRejected;
+import static raftd.Checks.assertUnknown;
+import static raftd.Checks.await;
+import static raftd.Fault.loseResponse;
+import static raftd.Fault.reject;
+import static raftd.Option.ifAbsent;
+import static raftd.Option.timeout;
+
+import com.google.gson.Gson;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+/** The read, change and conditional write of {@code update}. */
+final class UpdateTest extends ClientTestCase {
+    /** A value that a function can change in place. */
+    static final class Tally {
+        int count;
+    }
+
+    private RaftdClient connectWithGson() {
+        Gson gson = new Gson();
+        return connect(builder(rig.urls()).codec(Codec.of(gson::toJson, gson::fromJson)));
+    }
+
+    @Test
+    void eachTryGetsANewCopyEvenOfTheInitialValue() {
+        Tally initial = new Tally();
+        List<Integer> seen = new ArrayList<>();
+        Tally result = connectWithGson().update("k", Tally.class, initial, tally -> {
+            seen.add(tally.count);
+            switch (seen.size()) {
+                case 1 -> direct.put("k", Map.of("count", 10));
+                case 2 -> direct.delete("k");
+                case 3 -> direct.put("k", Map.of("count", 20));
+                default -> { }
+            }
+            tally.count++;
+            return tally;
+        });
+        assertEquals(List.of(0, 10, 0, 20), seen);
+        assertEquals(0, initial.count);
+        assertEquals(21, result.count);
+        assertEquals("{\"count\":21}", stored("k"));
+    }
+
+    @Test
+    void storesOnlyWhatItsTypeHolds() {
+        direct.put("k", Map.of("count", 1, "other", 2));
+        connectWithGson().update("k", Tally.class, new Tally(), tally -> tally);
+        assertEquals("{\"count\":1}", stored("k"));
+    }
+
+    @Test
+    void untypedValueKeepsNullAndItsDigits() {
+        for (String json : List.of("null", "1152921504606846977", "{\"a\":1.10}")) {
+            direct.put("k", Json.parse(json));
+            db.update("k", Object.class, "initial", old -> Arrays.asList(old, true));
+            assertEquals("[" + json + ",true]", stored("k"));
+        }
+    }
+
+    @Test
+    void exceptionOfTheFunctionPassesUnchangedEvenIfItIsAConflict() {
+        direct.put("taken", 1);
+        RuntimeException conflict = assertThrows(ConflictException.class, () -> direct.put("taken", 1, ifAbsent()));
+        for (RuntimeException thrown : List.of(new IllegalStateException(), conflict)) {
+            AtomicInteger calls = new AtomicInteger();
+            assertSame(thrown, assertThrows(RuntimeException.class, () -> db.update("k", Long.class, 0L, n -> {
+                calls.incrementAndGet();
+                throw thrown;
+            })));
+            assertEquals(1, calls.get());
+        }
+        assertNull(stored("k"));
+    }
+
+    @Test
+    void resultThatIsNoJsonIsNotStored() {
+        assertThrows(IllegalArgumentException.class, () -> db.update("k", Double.class, 0.0, n -> n / n));
+        assertNull(stored("k"));
+    }
+
+    @Test
+    void keyThatExpiresNeedsATtlBecauseAWriteWouldMakeItPermanent() {
+        direct.put("k", 1, LONG_TTL);
+        assertEquals(2, increment(db, "k", LONG_TTL));
+        assertRejected("ttl_required", () -> increment(db, "k"));
+        assertEquals("2", stored("k"));
+    }
+
+    @Test
+    void lostResponseDoesNotRunTheFunctionAgain() {
+        rig.inject(loseResponse().matching("txn"));
+        assertEquals(1, increment(db, "k"));
+        rig.inject(loseResponse().matching("txn"));
+        rig.inject(reject(507, "storage_full").matching("txn"));
+        assertUnknown("storage_full", () -> increment(db, "k"));
+        assertEquals("2", stored("k"));
+    }
+
+    @Test
+    void contentionUntilTheTimeoutIsAConflictAndNoUnknownOutcome() {
+        assertConflict(() -> db.update("k", Long.class, 0L, n -> {
+            direct.put("k", 7);
+            return n + 1;
+        }, timeout(ONE_ATTEMPT)));
+        assertEquals("7", stored("k"));
+    }
+
+    @Test
+    void updatesOfOneClientTakeTurnsAfterAConflict() {
+        int count = 4;
+        AtomicInteger calls = new AtomicInteger();
+        Background.getAll(Background.startMany(count, i -> db.update("n", Long.class, 0L, n -> {
+            calls.incrementAndGet();
+            await("all to have read", () -> calls.get() >= count);
+            for (int read = 0; read < 30; read++) { // Gives the others time to interfere.
+                stored("n");
+            }
+            return n + 1;
+        })));
+        assertEquals("4", stored("n"));
+        assertEquals(2 * count - 1, calls.get());
+    }
+
+    @Test
+    void updateGoesOutOfTurnBehindAFunctionThatWaitsForIt() {
+        db.update("n", Long.class, 0L, outer -> {
+            if (outer == 0) {
+                direct.put("n", 1); // After this conflict, the outer update has the turn.
+            } else if (outer == 1) {
+                db.update("n", Long.class, 0L, inner -> {
+                    if (inner == 1) {
+                        direct.put("n", 2);
+                    }
+                    return inner + 1;
+                }, timeout(Duration.ofSeconds(8)));
+            }
+            return outer * 10;
+        });
+        assertEquals("30", stored("n"));
+    }
+}
