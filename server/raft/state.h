@@ -41,7 +41,7 @@ struct raft {
     bool leader_gone;              /* `leader` seems to be (raft_hint_gone), and was not heard since. */
     uint64_t hurry_until_ms;       /* Till then election time-outs are short, */
     raft_term hurry_term;          /* the more so the fewer terms have gone by since this one. */
-    uint32_t vain_pre_votes;       /* Asked one after the other, without an election or a leader. */
+    uint32_t vain_pre_votes;       /* The pre-votes since the last contact with a leader. */
     uint64_t promise_until_ms;     /* No vote and no pre-vote before: leases rest on it (§6.4.1). */
     raft_write vote_write;         /* The write that holds the candidate's own vote. */
     bool unfit;                    /* raft_set_unfit. */
