@@ -194,6 +194,19 @@ final class WatchResumptionTest extends ClientTestCase {
         awaitContents("k=1", mirror);
     }
 
+    /** A client with TLS rarely probes, so its calls are the first to find a frozen node. */
+    @Test
+    void streamsFollowACallThatHasLeftTheirSilentNode() {
+        RaftdClient client = connect(rig.proxied().get(0), rig.urls().get(0));
+        WatchReader<Event> events = new WatchReader<>(client.watch("k"));
+        events.expect(RESET);
+        int port = rig.requests("watch").get(0).port();
+        rig.inject(Fault.dropRequest().matching("/v1/propose").always());
+        long modified = client.put("k", 1);
+        await("the stream to move", () -> !rig.clientPorts().contains(port));
+        events.expect(putEvent("k", "1", modified));
+    }
+
     @Test
     void quietStreamStaysAtANodeThatRespondsToProbesEvenWithAnError() {
         RaftdClient client = connect(rig.proxied().get(0), rig.urls().get(0));
