@@ -7,9 +7,11 @@ import static raftd.Checks.assertRejected;
 import static raftd.Option.timeout;
 
 import java.io.IOException;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.Test;
 
 /** The settings of a client, and their defaults from the environment. */
@@ -84,6 +86,12 @@ final class BuilderTest extends ClientTestCase {
         for (String token : List.of(" ", "a\r\nb: c", "é")) {
             assertThrows(IllegalArgumentException.class, () -> builder(rig.urls()).token(token).build(), token);
         }
+    }
+
+    @Test
+    void contextForTlsMustBeInitialized() throws NoSuchAlgorithmException {
+        SSLContext context = SSLContext.getInstance("TLS");
+        assertThrows(IllegalArgumentException.class, () -> builder(rig.urls()).sslContext(context));
     }
 
     @Test

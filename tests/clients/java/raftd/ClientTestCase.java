@@ -9,6 +9,12 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.logging.Handler;
+import java.util.logging.Level;
+import java.util.logging.LogRecord;
+import java.util.logging.Logger;
+import java.util.logging.SimpleFormatter;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -104,6 +110,28 @@ abstract class ClientTestCase {
     /** Returns the JSON that the cluster has for a key, or null if the key is absent. */
     final String stored(String key) {
         return direct.entry(key).map(entry -> entry.value().text()).orElse(null);
+    }
+
+    /** Counts the warnings with a text until the test ends. {@code System.Logger} writes to this root by default. */
+    final AtomicInteger countWarnings(String text) {
+        AtomicInteger count = new AtomicInteger();
+        Handler handler = new Handler() {
+            @Override
+            public void publish(LogRecord entry) {
+                if (entry.getLevel() == Level.WARNING && new SimpleFormatter().format(entry).contains(text)) {
+                    count.incrementAndGet();
+                }
+            }
+
+            @Override
+            public void flush() {}
+
+            @Override
+            public void close() {}
+        };
+        Logger.getLogger("").addHandler(handler);
+        closeAfterTest(() -> Logger.getLogger("").removeHandler(handler));
+        return count;
     }
 
     /** Returns the keys and values of entries, as in {@code a=1 b=2}. */

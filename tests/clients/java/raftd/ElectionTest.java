@@ -13,6 +13,8 @@ import static raftd.Option.ttl;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** The competition for a lock in the background. */
@@ -74,6 +76,19 @@ final class ElectionTest extends ClientTestCase {
         rig.awaitRequests("\"get\"", 1);
         direct.delete("lock");
         await("the election", election::isLeader);
+    }
+
+    @Test
+    void candidateThatNeverWinsLogsEachOutage() {
+        String name = "lock-" + UUID.randomUUID();
+        AtomicInteger warnings = countWarnings(name);
+        direct.put(name, "never expires");
+        db.elect(name, LONG_TTL);
+        await("the first warning", () -> warnings.get() == 1);
+        direct.put(name, "another holder", LONG_TTL);
+        rig.awaitRequests("watch", 1);
+        direct.put(name, "never expires");
+        await("the second warning", () -> warnings.get() == 2);
     }
 
     @Test

@@ -127,6 +127,16 @@ final class KeysTest extends ClientTestCase {
         assertEquals("q=null", format(db.list("", stale())));
     }
 
+    /** This client rejects such keys, but JavaScript can store them. */
+    @Test
+    void listGoesOnAfterAKeyWithHalfOfASurrogatePair() {
+        List<Json> commands = IntStream.range(10_000, 11_001)
+                .mapToObj(i -> Json.parse("{\"op\":\"set\",\"key\":\"" + i + "\\ud800\",\"value\":1}"))
+                .toList();
+        db.propose(Map.of("op", "txn", "then", commands));
+        assertEquals(commands.size(), db.list("").size());
+    }
+
     @Test
     void conditionsGuardPutAndDelete() {
         assertFalse(db.delete("k", ifAbsent()));

@@ -33,6 +33,21 @@ final class LockLossTest extends ClientTestCase {
         assertEquals("\"other\"", stored("lock"));
     }
 
+    /** Newer JDKs give the system's loader to a thread that inherits no thread-local values. */
+    @Test
+    void actionsOfALossSeeTheClassesOfTheApplication() {
+        ClassLoader application = new ClassLoader() {};
+        HeldLock lock = Background.start(() -> {
+            Thread.currentThread().setContextClassLoader(application);
+            return db.lock("lock", LONG_TTL);
+        }).get();
+        CompletableFuture<ClassLoader> seen =
+                lock.lost().thenApply(unused -> Thread.currentThread().getContextClassLoader()).toCompletableFuture();
+        db.close();
+        await("the action", seen::isDone);
+        assertEquals(application, seen.join());
+    }
+
     @Test
     void lossOnASilentConnectionIsSignaledBeforeTheNextHolderStarts() {
         HeldLock first = db.lock("lock", TTL);

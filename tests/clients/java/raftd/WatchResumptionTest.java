@@ -19,11 +19,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.logging.Handler;
-import java.util.logging.Level;
-import java.util.logging.LogRecord;
-import java.util.logging.Logger;
-import java.util.logging.SimpleFormatter;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -147,28 +142,6 @@ final class WatchResumptionTest extends ClientTestCase {
         await("a warning", () -> warnings.get() > 0);
         rig.awaitRequests("watch", rig.requests("watch").size() + 2);
         assertEquals(1, warnings.get());
-    }
-
-    /** Counts the warnings with a text until the test ends. {@code System.Logger} writes to this root by default. */
-    private AtomicInteger countWarnings(String text) {
-        AtomicInteger count = new AtomicInteger();
-        Handler handler = new Handler() {
-            @Override
-            public void publish(LogRecord entry) {
-                if (entry.getLevel() == Level.WARNING && new SimpleFormatter().format(entry).contains(text)) {
-                    count.incrementAndGet();
-                }
-            }
-
-            @Override
-            public void flush() {}
-
-            @Override
-            public void close() {}
-        };
-        Logger.getLogger("").addHandler(handler);
-        closeAfterTest(() -> Logger.getLogger("").removeHandler(handler));
-        return count;
     }
 
     /** This node's comments prevent 20 s of silence, so only a probe can make its streams leave. */

@@ -54,13 +54,15 @@ final class Acquisition {
      * Returns the lock, or empty if the wait is over. Of the waiters in one client, only the first watches the key, so
      * that a release does not wake them all.
      *
+     * @param onWait runs each time that the caller begins to wait for another holder
      * @throws RejectedException after any failure, since it deletes a key that it may have written
      */
-    Optional<HeldLock> run(Turns turns) {
+    Optional<HeldLock> run(Turns turns, Runnable onWait) {
         return transport.tasks().run(() -> {
             HeldLock lock = null;
             try {
-                if (tryOnce() || turns.runInTurn(lease.key(), scope, deadline.remaining(), this::tryAfterEachRelease)) {
+                if (tryOnce()
+                        || turns.runInTurn(lease.key(), scope, deadline.remaining(), () -> tryAfterReleases(onWait))) {
                     lock = HeldLock.start(transport, scope, lease, cluster, fence);
                 }
                 return Optional.ofNullable(lock);
@@ -76,8 +78,8 @@ final class Acquisition {
         });
     }
 
-    private boolean tryAfterEachRelease() {
-        while (awaitRelease()) {
+    private boolean tryAfterReleases(Runnable onWait) {
+        while (awaitRelease(onWait)) {
             if (tryOnce()) {
                 return true;
             }
@@ -112,13 +114,14 @@ final class Acquisition {
     }
 
     /** Waits until the key is absent, or has another holder than at first. Returns false if the wait is over. */
-    private boolean awaitRelease() {
+    private boolean awaitRelease(Runnable onWait) {
         Optional<Keys.Found> holder = Keys.read(newCall(), lease.key(), false);
         if (holder.isPresent() && !holder.get().expires()) {
             String detail = "the key " + JsonWriter.quote(lease.key()) + " never expires, so it is not a lock";
             throw new RejectedException("not_a_lock", 0, detail + "; choose another name", null);
         }
         if (holder.isPresent() && !deadline.hasPassed()) {
+            onWait.run();
             return awaitChange(holder.get().entry().modified());
         }
         return !deadline.hasPassed();

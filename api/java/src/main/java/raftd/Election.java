@@ -71,7 +71,7 @@ public final class Election implements AutoCloseable {
     private void compete() {
         while (!scope.shouldStop()) {
             Acquisition acquisition = new Acquisition(transport, scope, name, Durations.FOREVER, options);
-            try (HeldLock held = acquisition.run(turns).orElseThrow()) {
+            try (HeldLock held = acquisition.run(turns, log::recordSuccess).orElseThrow()) {
                 lock = held;
                 log.recordSuccess();
                 held.awaitEnd();

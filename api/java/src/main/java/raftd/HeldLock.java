@@ -83,7 +83,8 @@ public final class HeldLock implements AutoCloseable {
 
     /**
      * Returns a stage that completes when the lock is lost, or the client is closed before the release. Its dependent
-     * actions may block, and may close the lock or the client.
+     * actions may close the lock or the client. They run one after another, so attach one that blocks with {@code
+     * thenRunAsync}. The lock retains each action, so poll {@link #isHeld} rather than this stage.
      *
      * @return the stage, which never completes if the lock was held until {@link #close}
      */

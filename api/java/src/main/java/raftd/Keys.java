@@ -36,7 +36,7 @@ final class Keys {
     /** Reads all pages of a prefix. */
     static List<Entry> list(Call call, String prefix, boolean stale) {
         List<Entry> entries = new ArrayList<>();
-        String after = null;
+        Json after = null; // As the node has written it, since another client may have stored any key.
         while (true) {
             Json page = call.query(Operations.list(prefix, after), stale).result();
             List<Json> items = page.get("entries").orElseThrow(Keys::unexpectedResult).elements();
@@ -47,7 +47,7 @@ final class Keys {
             if (items.isEmpty() || !page.isTrue("more")) {
                 return Collections.unmodifiableList(entries);
             }
-            after = entries.get(entries.size() - 1).key();
+            after = items.get(items.size() - 1).get("key").orElseThrow();
         }
     }
 

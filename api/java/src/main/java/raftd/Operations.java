@@ -19,7 +19,7 @@ final class Operations {
     }
 
     /** Returns the query for the page after a key, or for the first page if that is null. */
-    static Map<String, Object> list(String prefix, String after) {
+    static Map<String, Object> list(String prefix, Json after) {
         Map<String, Object> query = newOperation("list", "prefix", prefix);
         if (after != null) {
             query.put("after", after);

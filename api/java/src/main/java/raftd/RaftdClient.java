@@ -342,7 +342,7 @@ public final class RaftdClient implements AutoCloseable {
     }
 
     private Optional<HeldLock> acquire(String name, Duration wait, Options options) {
-        return new Acquisition(transport, transport.scope(), name, wait, options).run(lockTurns);
+        return new Acquisition(transport, transport.scope(), name, wait, options).run(lockTurns, () -> {});
     }
 
     /** The settings of a client. It is not safe for concurrent use. */
@@ -400,7 +400,12 @@ public final class RaftdClient implements AutoCloseable {
          * @return this builder
          */
         public Builder sslContext(SSLContext context) {
-            sslContext = requireNonNull(context, "context");
+            try {
+                requireNonNull(context, "context").getSocketFactory();
+            } catch (IllegalStateException e) {
+                throw new IllegalArgumentException("the SSLContext is not initialized", e);
+            }
+            sslContext = context;
             authorities = null;
             return this;
         }

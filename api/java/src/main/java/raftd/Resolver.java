@@ -8,15 +8,12 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
-import java.util.regex.Pattern;
 
 /**
  * Finds the addresses of one host. Nothing ends the look-up of a name, so it runs in a thread of its own, which all
  * waiting callers share.
  */
 final class Resolver {
-    private static final Pattern ADDRESS = Pattern.compile("[0-9]{1,3}(\\.[0-9]{1,3}){3}|.*:.*");
-
     private final String host;
     private final Set<Waiter> waiters = new HashSet<>(); // Guarded by this.
     private boolean isLookingUp; // Guarded by this.
@@ -34,9 +31,6 @@ final class Resolver {
 
     /** Returns at least one address. Fails as soon as the caller should stop. */
     List<InetAddress> resolve(Scope scope) throws IOException {
-        if (ADDRESS.matcher(host).matches()) {
-            return List.of(InetAddress.getByName(host));
-        }
         Waiter waiter = addWaiter();
         scope.await(waiter.done, Durations.FOREVER);
         synchronized (this) {

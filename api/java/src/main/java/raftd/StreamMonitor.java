@@ -1,7 +1,6 @@
 package raftd;
 
-import java.net.ConnectException;
-import java.net.NoRouteToHostException;
+import java.net.SocketException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -103,8 +102,8 @@ final class StreamMonitor {
             exchange.readJson();
             return Health.ALIVE;
         } catch (Failure failure) {
-            boolean cannotConnect = failure.getCause() instanceof ConnectException
-                    || failure.getCause() instanceof NoRouteToHostException;
+            boolean cannotConnect =
+                    failure.getCause() instanceof SocketException && failure.outcome() == Failure.Outcome.REJECTED;
             return cannotConnect || (failure.isUnreachable() && deadline.hasPassed()) ? Health.SILENT : Health.ERROR;
         }
     }

@@ -8,6 +8,7 @@ final class Threads {
     static Thread newDaemon(String name, Runnable work) {
         Thread thread = new Thread(null, work, "raftd-" + name, 0, false);
         thread.setDaemon(true);
+        thread.setContextClassLoader(Thread.currentThread().getContextClassLoader()); // Newer JDKs drop this, too.
         return thread;
     }
 
