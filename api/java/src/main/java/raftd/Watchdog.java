@@ -11,6 +11,12 @@ import java.util.concurrent.ThreadPoolExecutor;
 
 /** The one timer of a client. Its actions must not block, and run no code of the user. */
 final class Watchdog {
+    /**
+     * About 146 years. The executor subtracts times to compare them. With a longer delay, that can overflow, and put an
+     * overdue action behind one that is never due.
+     */
+    private static final long MAX_DELAY_NANOS = Long.MAX_VALUE / 2;
+
     private final List<Thread> threads = new CopyOnWriteArrayList<>();
     private final ScheduledThreadPoolExecutor executor =
             new ScheduledThreadPoolExecutor(1, this::newThread, new ThreadPoolExecutor.DiscardPolicy());
@@ -27,7 +33,7 @@ final class Watchdog {
 
     /** Cancels a scope after a time, unless the caller cancels the returned future before. */
     Future<?> cancelAfter(Duration timeout, Scope scope) {
-        return executor.schedule(scope::cancel, NANOSECONDS.convert(timeout), NANOSECONDS);
+        return executor.schedule(scope::cancel, Math.min(NANOSECONDS.convert(timeout), MAX_DELAY_NANOS), NANOSECONDS);
     }
 
     /** Repeats an action until a scope is canceled. */
