@@ -38,7 +38,8 @@ public final class Election implements AutoCloseable {
     static Election start(Transport transport, Turns turns, String name, Options options) {
         Lease.chooseTtl(options); // Rejects a wrong one in the caller's thread.
         Election election = new Election(transport, turns, Arguments.checkKey(name), options);
-        election.thread = transport.tasks().run(() -> transport.tasks().start("election", election::compete));
+        election.thread = transport.tasks().run(
+                () -> transport.tasks().startWithRestarts("election", election.scope, election::compete));
         return election;
     }
 

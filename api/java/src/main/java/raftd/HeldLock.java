@@ -53,9 +53,10 @@ public final class HeldLock implements AutoCloseable {
     /** Keeps a lock that a cluster has just granted, at most until the owner's scope ends. */
     static HeldLock start(Transport transport, Scope owner, Lease lease, ClusterView cluster, long fence) {
         HeldLock lock = new HeldLock(transport, owner, lease, cluster, fence);
-        lock.thread = transport.tasks().start("lock", lock::run);
         // A renewal's own timeout stands still while the machine is suspended.
         transport.watchdog().repeat(Scope.POLL_INTERVAL, lock.renewing, lock::isHeld);
+        // This comes last, so that no error leaves a lock renewed that nobody holds.
+        lock.thread = transport.tasks().startWithRestarts("lock", lock.holding, lock::run);
         return lock;
     }
 
@@ -201,7 +202,9 @@ public final class HeldLock implements AutoCloseable {
 
     /** Completes the stage in a new thread, since its dependent actions may wait for this one. */
     private void signalLoss(String reason) {
-        lossReason = reason;
+        if (lossReason == null) { // A restarted thread signals again, but no longer knows the reason.
+            lossReason = reason;
+        }
         Threads.newDaemon("lock-lost", () -> {
             lost.complete(null);
             holderInformed.countDown();

@@ -20,8 +20,8 @@ import java.util.function.Supplier;
  * A local copy of the keys with a prefix, which follows their changes. It is safe for concurrent use.
  *
  * <p>Each read sees the state at one log index, and sends no request. A mirror lags, even behind the writes of its own
- * client. During an outage it keeps its last state. It ends when it or its client is closed, or its token is revoked.
- * Its reads then throw a {@link RejectedException} with that reason.
+ * client. During an outage it keeps its last state. It ends when it or its client is closed, its token is revoked, or
+ * its thread runs out of memory. Its reads then throw a {@link RejectedException} with that reason.
  */
 public final class Mirror implements AutoCloseable {
     private final Transport transport;
@@ -155,15 +155,13 @@ public final class Mirror implements AutoCloseable {
 
     private void follow() {
         // Reads must not return old values forever, even if this thread dies of an error such as a full heap.
-        RejectedException reason = Scope.closed("mirror");
+        RejectedException reason = new RejectedException("closed", 0, "the thread of the mirror has failed", null);
         try {
             while (true) {
                 publish(readChanges());
             }
         } catch (RejectedException e) {
-            if (!scope.isCanceled() || transport.scope().isCanceled()) {
-                reason = e;
-            }
+            reason = scope.isCanceled() && !transport.scope().isCanceled() ? Scope.closed("mirror") : e;
         } finally {
             end(reason);
         }

@@ -34,7 +34,8 @@ public final class Registration implements AutoCloseable {
                 throw e;
             }
             Registration registration = new Registration(transport, lease);
-            registration.thread = transport.tasks().start("registration", registration::run);
+            registration.thread =
+                    transport.tasks().startWithRestarts("registration", registration.scope, registration::run);
             return registration;
         });
     }

@@ -48,7 +48,7 @@ final class StreamMonitor {
         stream.onEnd(() -> streams.remove(stream));
         // With a single URL, a stream has nowhere to go.
         if (transport.nodes().all().size() > 1 && started.compareAndSet(false, true)) {
-            transport.tasks().run(() -> transport.tasks().start("monitor", this::run));
+            transport.tasks().run(() -> transport.tasks().startWithRestarts("monitor", transport.scope(), this::run));
         }
     }
 

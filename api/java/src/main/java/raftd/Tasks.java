@@ -69,6 +69,11 @@ final class Tasks {
         return thread;
     }
 
+    /** Starts a thread as {@link #start} does. Until its owner ends, it begins the work again after an error. */
+    Thread startWithRestarts(String name, Scope owner, Runnable work) {
+        return start(name, () -> Threads.runWithRestarts(owner, work));
+    }
+
     private void forgetCurrentThread() {
         lock.lock();
         try {
