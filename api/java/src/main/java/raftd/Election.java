@@ -8,7 +8,13 @@ import java.util.OptionalLong;
  *
  * <pre>{@code
  * Election election = db.elect("locks/billing");
- * scheduler.scheduleWithFixedDelay(() -> election.fence().ifPresent(billing::run), 0, 1, SECONDS);
+ * scheduler.scheduleWithFixedDelay(() -> {
+ *     try {
+ *         election.fence().ifPresent(billing::run);
+ *     } catch (RuntimeException e) { // It would end the schedule, while this process stays the leader.
+ *         logger.log(Level.WARNING, "billing has failed", e);
+ *     }
+ * }, 0, 1, SECONDS);
  * }</pre>
  *
  * <p>Leadership can end at any time, so the advice for a {@link HeldLock} applies. An election does not make a job run
