@@ -58,6 +58,9 @@ enum raft_change_verdict membership_change(struct raft *raft, const struct raft_
     if (!may_follow(raft) || (change_is_under_way(current) && !stops)) {
         return stops ? RAFT_CHANGE_NOT_YET : RAFT_CHANGE_IN_PROGRESS;
     }
+    if (!raft_is_voter(raft)) {
+        return RAFT_CHANGE_NOT_LEADER; /* Its removal is committed, so it steps down in this turn (§4.2.2). */
+    }
     if (change_union_size(current, target) > RAFT_MEMBERS_MAX) {
         return RAFT_CHANGE_TOO_MANY;
     }

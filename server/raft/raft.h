@@ -200,7 +200,7 @@ struct raft_append_entries {
 
 struct raft_append_answer {
     bool success;
-    uint32_t promise_ms;       /* For so long after this answer its sender votes for nobody but by a transfer (§6.4.1). */
+    uint32_t promise_ms;       /* For so long after the request's arrival, the sender votes only in a transfer (§6.4.1). */
     raft_index match_index;    /* On success: the follower's log equals the leader's up to here, on disk. */
     raft_term conflict_term;   /* On failure: the term of the follower's entry at prev, 0 when it has none there. */
     raft_index conflict_index; /* On failure: the first index of conflict_term, or one past the follower's last (§3.5). */

@@ -390,7 +390,7 @@ static void begin_change(struct node *node) {
         break;
     case RAFT_CHANGE_NO_MAJORITY: /* The voters stay the same (check_majority), so this leader is about to step down. */
     case RAFT_CHANGE_NOT_YET:
-    case RAFT_CHANGE_NOT_LEADER: /* A transfer is in progress. It fails, or the next leader gets the request. */
+    case RAFT_CHANGE_NOT_LEADER: /* This node is handing over. That fails, or the next leader gets the request. */
         break;
     }
 }

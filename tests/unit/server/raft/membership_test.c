@@ -291,6 +291,25 @@ START_TEST(leader_that_is_a_future_voter_commits_the_catch_up_and_steps_down) {
 }
 END_TEST
 
+/* §4.2.2: another change would keep it in the lead, while the remaining voter relies on its having stepped down. */
+START_TEST(leader_begins_no_change_in_the_turn_that_commits_its_removal) {
+    struct fellows *f = lead(voters_from(1, 2));
+    ck_assert_int_eq(fellows_change(f, fellows_configuration("2", NULL)), RAFT_CHANGE_BEGUN);
+    const struct raft_message request = harness_sent(f->h, 2, RAFT_APPEND_ENTRIES);
+    harness_persist(f->h);
+    const struct raft_configuration target = fellows_configuration("2", "3");
+    ck_assert_int_eq(fellows_change(f, target), RAFT_CHANGE_IN_PROGRESS);
+    struct raft_message response = {
+        .type = RAFT_APPEND_ANSWER, .from = 2, .to = 1, .term = request.term, .round = request.round};
+    response.append_answer = (struct raft_append_answer){.success = true, .match_index = raft_last_index(f->h->raft)};
+    raft_receive(f->h->raft, &response);
+    ck_assert_int_eq(fellows_change(f, target), RAFT_CHANGE_NOT_LEADER);
+    harness_turn(f->h);
+    ck_assert_int_eq(harness_role(f->h), RAFT_FOLLOWER);
+    fellows_stop(f);
+}
+END_TEST
+
 /* The step is offered in every turn until the host appends it. */
 START_TEST(giving_up_names_the_first_silent_server_and_is_traced_once) {
     struct fellows *f = begin_change("12345", "45");
@@ -537,6 +556,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, silence_of_a_new_voter_counts_from_the_commit_at_the_earliest);
     tcase_add_test(tcase, learner_that_caught_up_for_an_earlier_change_must_catch_up_again);
     tcase_add_test(tcase, leader_that_is_a_future_voter_commits_the_catch_up_and_steps_down);
+    tcase_add_test(tcase, leader_begins_no_change_in_the_turn_that_commits_its_removal);
     tcase_add_test(tcase, giving_up_names_the_first_silent_server_and_is_traced_once);
     tcase_add_test(tcase, progress_withdraws_the_giving_up_until_the_next_silence);
     tcase_add_test(tcase, reelected_leader_watches_the_catch_up_anew);
