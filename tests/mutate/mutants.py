@@ -13,6 +13,7 @@ FLAGS = ["-std=c11", "-D_GNU_SOURCE", '-DRAFTD_VERSION=""', "-I.", "-Ibuild/incl
          *(f"-idirafter{headers}" for headers in sorted(pathlib.Path("/usr/lib/clang").glob("*/include")))]
 INVARIANTS = b"/* -- Invariants -- */"  # The rest of a file only checks, and decides nothing.
 SWITCH = pathlib.Path(__file__).with_name("switch.h")
+SPACE_OF_A_WRAP = re.compile(r"(?<=[(\[{]) | (?=[)\]}]|->)|(?<!,) (?=\.)|(?<=\)) (?=\w)")  # In brackets, before a member, after a cast.
 MOVED_BOUNDS = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 SWAPPED_LOGIC = {"&&": "||", "||": "&&"}
 ADDITIONS = ("+", "-", "+=", "-=")
@@ -49,9 +50,9 @@ class Mutant:
 
 
 def read_code(source: bytes, start: int, end: int) -> str:
-    """Returns the code on one line, without comments."""
+    """Returns the code on one line, without comments, and the same wherever its lines are wrapped."""
     code = re.sub(r'(?s)("(?:\\.|[^"\\])*")|/\*.*?\*/', lambda match: match[1] or " ", source[start:end].decode())
-    return " ".join(code.split())
+    return SPACE_OF_A_WRAP.sub("", " ".join(code.split()))
 
 
 def get_text(node: Cursor, source: bytes) -> str:

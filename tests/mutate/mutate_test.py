@@ -188,6 +188,13 @@ class MutateTest(unittest.TestCase):
         (self.tree / "server/score.c").rename(self.tree / "server/points.c")
         self.assertEqual(self.mutate("server", "--count", "0", status=1).count("STALE"), 2)
 
+    def test_the_list_holds_when_a_line_is_wrapped(self) -> None:
+        statement = "*to = (struct pair){.a = (char)from[0].a, .b = abs(to->b)}"
+        self.write("tests/mutate/equivalent/server/score.txt", f"copy: statement: {statement} is dropped\n    Nothing calls it.\n")
+        for code in statement, "*to =\n (struct pair){\n .a = (char)\n from[\n 0]\n .a,\n .b = abs( /* why */\n to\n ->b)\n}":
+            self.write_project(f"struct pair {{ int a, b; }};\nvoid copy(struct pair *to, struct pair *from) {{ {code}; }}\n", "return 0;")
+            self.assertEqual(list(self.judge(status=0).values()), ["listed"])
+
     def test_a_listed_mutant_needs_a_reason(self) -> None:
         self.write("tests/mutate/equivalent/server/score.txt", "old_limit: bound: x > 9 has >= for >\n\n")
         self.assertIn("no reason follows old_limit: bound", self.mutate("server", status=2))
@@ -241,6 +248,7 @@ class MutateTest(unittest.TestCase):
     def test_errors_name_their_cause(self) -> None:
         self.assertIn("server/missing.c is no C file", self.mutate("server/missing.c", status=2))
         self.assertIn("no mutant matches typo", self.mutate("server", "--match", "typo", status=2))
+        self.assertIn("add( is no regular expression: missing )", self.mutate("server", "--match", "add(", status=2))
         self.assertIn("make test uses no sanitizers", self.mutate("server", "--sanitize", "address", status=2))
         self.assertIn("runs no program", self.mutate("server", "--targets", "build/score", status=2))
         self.write_project("", "return 1;")
