@@ -106,6 +106,24 @@ START_TEST(there_is_room_for_the_peers_of_who_is_no_member_of_the_largest_config
 }
 END_TEST
 
+/* Servers that leave stay peers until they have heard of it, so quick replacements use up the room for peers. */
+START_TEST(a_new_member_takes_the_room_of_a_server_that_leaves) {
+    struct harness *h = START(.voters = RAFT_MEMBERS_MAX);
+    harness_lead(h);
+    struct raft_configuration configuration = harness_configuration(RAFT_MEMBERS_MAX, 0);
+    for (raft_node_id id = 100; id < 103; id++) {
+        configuration.voter_count--;
+        append_configuration(h, &configuration);
+        configuration.voters[configuration.voter_count++] = id;
+        append_configuration(h, &configuration);
+        ck_assert_uint_eq(h->raft->peer_count, RAFT_MEMBERS_MAX);
+        ck_assert_int_eq(raft_progress(h->raft, id)->state, RAFT_PROBE);
+        ck_assert(!raft_progress(h->raft, id)->leaving);
+    }
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(a_new_term_forgets_the_vote_and_the_same_term_keeps_it) {
     struct harness *h = START(.voters = 3, .hard_state = {4, 3});
     raft_become_follower(h->raft, 4, 2);
@@ -153,6 +171,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_server_that_comes_back_is_known_no_more);
     tcase_add_test(tcase, an_outgoing_voter_is_a_peer_once);
     tcase_add_test(tcase, there_is_room_for_the_peers_of_who_is_no_member_of_the_largest_configuration);
+    tcase_add_test(tcase, a_new_member_takes_the_room_of_a_server_that_leaves);
     tcase_add_test(tcase, a_new_term_forgets_the_vote_and_the_same_term_keeps_it);
     tcase_add_test(tcase, contact_with_a_deposed_leader_does_not_postpone_the_election);
     tcase_add_test(tcase, a_line_that_is_too_long_is_cut);
