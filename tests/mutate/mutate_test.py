@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -234,6 +235,15 @@ class MutateTest(unittest.TestCase):
                 wait_until(lambda: not self.list_processes())
                 self.assertEqual(tool.wait(), -number if number == signal.SIGKILL else 2)
                 escaped.unlink()
+
+    def test_the_run_ends_if_only_its_make_is_killed(self) -> None:
+        self.write_project("", ESCAPE + "pause();")
+        self.write("caller.mk", f"mutate:\n\texec {shlex.join(RUN)} server --match condition\n")
+        with subprocess.Popen(["make", "-f", "caller.mk"], cwd=self.tree, env=self.environment, stdout=subprocess.PIPE) as make:
+            wait_until((self.tree / "build/mutate/tree/build/escaped").exists)
+            make.kill()
+            make.communicate(timeout=50)  # The output ends when the tool has.
+        self.assertEqual(self.list_processes(), [])
 
     def test_a_stopped_build_leaves_no_process_and_no_truncated_file(self) -> None:
         makefile = (self.tree / "Makefile").read_text()
