@@ -297,8 +297,8 @@ mutants: | $(SETUP)-test ## apply the stored patches of tests/simulation/mutants
 	@tests/simulation/mutants/run $(NAMES)
 
 .PHONY: mutate
-mutate_option = $(if $($(1)),--$(2) '$(subst ','\'',$(value $(1)))')
-mutate: | $(SETUP)-mutate ## generate new small bugs in C code, and list those that the tests miss: SINCE=main or FILES=server/raft
+mutate_option = $(if $($(1)),--$(2)='$(subst ','\'',$(value $(1)))')
+mutate: $(BUILD)/include/raftd/machine.h | $(SETUP)-mutate ## generate new small bugs in C code, and list those that the tests miss: SINCE=main or FILES=server/raft
 	@$(UNLESS_DRY) . tests/support/debian-python.sh && exec python3 -B tests/mutate/run $(FILES) $(call mutate_option,SINCE,since) \
 	    $(call mutate_option,SURVIVORS,survivors) $(call mutate_option,MATCH,match) $(call mutate_option,COUNT,count) $(call mutate_option,SEED,seed) \
 	    $(call mutate_option,TARGETS,targets) $(call mutate_option,SANITIZE,sanitize) $(call mutate_option,JOBS,jobs)

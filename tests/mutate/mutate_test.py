@@ -169,6 +169,14 @@ class MutateTest(unittest.TestCase):
         self.write_project(CONSTANTS, "return pick((struct bits){2}, 1);")
         self.assertEqual(self.judge(status=0), {"16: pick: bound: bits.low < 2 has <= for <": "killed"})
 
+    def test_a_program_that_fails_only_once_kills_nothing(self) -> None:
+        self.write_project("", """old_limit(9);
+            if (getenv("MUTANT") == NULL || atoi(getenv("MUTANT")) < 0 || access("build/failed", F_OK) == 0) { return 0; }
+            fclose(fopen("build/failed", "w"));
+            return 1;""")
+        self.assertEqual(list(self.judge("server", "--match", "bound").values()), ["SURVIVED"])
+        self.assertTrue((self.tree / "build/mutate/tree/build/failed").exists())
+
     def test_a_seed_repeats_its_sample(self) -> None:
         self.write_project(KINDS, KINDS_TEST)
         options = "server", "--count", "3", "--targets", "other"

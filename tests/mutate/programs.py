@@ -15,8 +15,6 @@ FOLDER = pathlib.Path("build/mutate")
 TEST_OBJECTS = ("flags", ".setup-*", "precompiled/*", "tests/**/*.[od]")
 # A dropped assignment can leave a variable uninitialized, and the compiler might then choose the value that it would have had.
 POISON_VARIABLES = "--eval=%.o: private ALL_CFLAGS += $(if $(filter tests/%,$<),,-ftrivial-auto-var-init=pattern)"
-# Programs with these names depend on no clock, so a busy machine cannot make them fail.
-DETERMINISTIC = ("raft/", "unit/server/raft/", "unit/server/sessions/", "simulation")
 # The calling make exports these, and they are not meant for the make in the copy.
 CALLERS_VARIABLES = ("MAKEFLAGS", "MAKELEVEL", "MAKEOVERRIDES", "MFLAGS", "BUILD", "SEED", "WERROR")
 NO_MUTANT = -1
@@ -37,7 +35,6 @@ class Program:
     cpu_seconds: float
     megabytes: int
     reached: bytes  # Not 0 at the number of each mutant that could make a difference.
-    has_passed_within_limits: bool = False
 
 
 class Workspace:
@@ -131,9 +128,4 @@ class Workspace:
 
     def kills(self, program: Program, number: int) -> bool:
         """Returns True if the program fails because of the mutant, and not because of the limits or a busy machine."""
-        if self.passes(program, number):
-            return False
-        if not program.name.startswith(DETERMINISTIC):
-            return self.passes(program, NO_MUTANT) and not self.passes(program, number)
-        program.has_passed_within_limits = program.has_passed_within_limits or self.passes(program, NO_MUTANT)
-        return program.has_passed_within_limits
+        return not self.passes(program, number) and self.passes(program, NO_MUTANT) and not self.passes(program, number)
