@@ -1,9 +1,9 @@
 package raftd;
 
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.HashSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import raftd.Failure.Outcome;
 import raftd.Retry.Attempt;
@@ -138,7 +138,7 @@ final class Call {
         // After an attempt that may have applied a write, only a success or a recorded rejection settles the outcome.
         boolean unknown = false;
         // The request may have been slow, or this process cut off. So streams move only once an attempt succeeds.
-        List<Exchange> suspectStreams = new ArrayList<>();
+        Set<Exchange> suspectStreams = new HashSet<>();
         try {
             while (true) {
                 Attempt attempt = retry.next();

@@ -11,6 +11,7 @@ final class Node {
     static final Duration IDLE_TIMEOUT = Duration.ofSeconds(30);
 
     private final NodeUrl url;
+    private final Duration idleTimeout;
     private final Resolver resolver;
     private final Deque<Idle> idle = new ArrayDeque<>(); // The oldest first. Guarded by this.
     private volatile int generation; // The number of discards. Changed only under this.
@@ -18,8 +19,9 @@ final class Node {
 
     private record Idle(Connection connection, Deadline expiry) {}
 
-    Node(NodeUrl url) {
+    Node(NodeUrl url, Duration idleTimeout) {
         this.url = url;
+        this.idleTimeout = idleTimeout;
         this.resolver = new Resolver(url.host());
     }
 
@@ -54,7 +56,7 @@ final class Node {
         if (closed || connection.generation() != generation) {
             connection.reset();
         } else {
-            idle.addLast(new Idle(connection, Deadline.after(IDLE_TIMEOUT)));
+            idle.addLast(new Idle(connection, Deadline.after(idleTimeout)));
         }
     }
 

@@ -9,7 +9,7 @@ final class Nodes {
     private final AtomicReference<Node> current;
 
     Nodes(List<NodeUrl> urls) {
-        all = urls.stream().map(Node::new).toList();
+        all = urls.stream().map(url -> new Node(url, Node.IDLE_TIMEOUT)).toList();
         current = new AtomicReference<>(all.get(0));
     }
 
