@@ -363,7 +363,7 @@ enum raft_change_verdict {
 /* Begins to go to exactly `target`'s voters (at least one) and learners; its other lists are empty, and no server is in
  * both. What is appended first, decided here: with new voters, they as learners that have to catch up (§4.2.1); else the
  * target itself, when it is at most one voter away (§4.1); else the joint configuration (§4.3). Servers that are new voters
- * count as heard. The steps that follow come as `configuration_due`.
+ * count as live. The steps that follow come as `configuration_due`.
  *
  * While new voters catch up, `target` may be the voters and learners that there are, those included: then they stay
  * learners. */
