@@ -9,7 +9,7 @@
 // RAFTD_URLS lists the nodes, separated by commas or spaces; RAFTD_TOKEN is the access token.
 // Exit codes: 1 rejected, 2 usage error, 3 gave up.
 // NODE_EXTRA_CA_CERTS names your own certificate authority.
-// For keys, locks and live copies, use the package in api/javascript (docs/clients.md).
+// For keys, locks and live copies, use the package in api/javascript (docs/javascript.md).
 import { randomUUID } from "node:crypto";
 import { createInterface } from "node:readline";
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# For keys, locks and live copies, use the package in api/python (docs/clients.md).
+# For keys, locks and live copies, use the package in api/python (docs/python.md).
 # This file needs Python 3.10. SSL_CERT_FILE names your own certificate authority.
 """A client for raftd that needs only Python's standard library. It keeps trying while nodes fail, and a command takes effect once
 however often it is sent.

@@ -1,6 +1,6 @@
 // Package raftd is a client for a raftd cluster. It has keys, watches, locks
 // and registrations for the default state machine, and commands and queries for
-// any other. Its manual is raftd's docs/clients.md.
+// any other. Its manual is raftd's docs/go.md.
 //
 // Create one [Client], and share it. It changes nodes when one fails, and
 // applies each write once or reports its outcome as unknown.

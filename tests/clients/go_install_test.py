@@ -29,7 +29,7 @@ if len(os.Args) > 1 {
 """
 
 
-def find_blocks(language, page="docs/clients.md", heading="In Go"):
+def find_blocks(language, page="docs/go.md", heading=None):
     return re.findall(rf"^```{language}\n(.*?)^```$", manual.page(page, heading), re.MULTILINE | re.DOTALL)
 
 
@@ -64,14 +64,15 @@ class GoInstallTest(LoggedTest):
 
     def build(self, program, installation=None):
         (self.app / "main.go").write_text(program)
-        installation = installation or find_blocks("sh")[0].replace("CLONE", ROOT)
+        installation = installation or f"go mod edit -replace raftd={ROOT}/api/go && go mod tidy\n"
         self.call(f"go mod init app\n{installation}go vet\ngo build")
 
-    def check_first_example(self, installation=None):
+    def check_first_example(self, commands: str) -> None:
+        """Checks that the commands install the client, and run the first example."""
         self.start_cluster(1)
-        self.build(find_blocks("go")[0], installation)
-        self.assertEqual(self.call("gofmt -d main.go"), "")
-        self.assertRegex(self.call("./app"), r"\A\{8 true\} 1\n0 (\d+)\n1 \1\n2 \1\n\Z")
+        (self.app / "main.go").write_text(find_blocks("go")[0])
+        self.assertRegex(self.call(commands), r"\A1 [1-9]\d*\n\Z")
+        self.assertEqual(self.call("go vet && gofmt -d main.go"), "")
 
     def check_comments(self, blocks: list[str], *imports: str) -> list[str]:
         """Runs the blocks in order, and checks that they print their comments. Returns those."""
@@ -81,11 +82,12 @@ class GoInstallTest(LoggedTest):
         return printed
 
     def test_from_a_clone(self):
-        self.check_first_example()
+        self.check_first_example(find_blocks("sh")[0].replace("CLONE", ROOT))
         self.assertIn("missing ziphash", self.call("! go mod verify 2>&1"))
 
     def test_from_a_clone_under_a_name_that_verifies(self) -> None:
-        self.build(find_blocks("go")[0].replace('"raftd"', '"raftd.invalid/raftd"'), find_blocks("sh")[2].replace("CLONE", ROOT))
+        [installation] = find_blocks("sh", "api/go/README.md")
+        self.build(find_blocks("go")[0].replace('"raftd"', '"raftd.invalid/raftd"'), installation.replace("CLONE", ROOT))
         self.assertEqual(self.call("go mod verify"), "all modules verified\n")
 
     def test_from_a_git_url_with_the_tag_of_the_release(self):
@@ -95,7 +97,8 @@ class GoInstallTest(LoggedTest):
                       git init --bare ../raftd.git && git init && git remote add origin ../raftd.git
                       git add . && git -c user.name=test -c user.email=test@example.invalid commit -m release
                       GITHUB_REF_NAME=v{VERSION} && {push}""", self.folder / "clone")
-        self.check_first_example(find_blocks("sh")[1].replace("HOST", HOST).replace("PATH", "raftd").replace("VERSION", VERSION))
+        installation = find_blocks("sh")[1].replace("HOST", HOST).replace("PATH", "raftd").replace("VERSION", VERSION)
+        self.check_first_example(f"go mod init app\n{installation}go run .")
         self.assertIn(f"{HOST}/raftd.git/api/go v{VERSION}", self.call("go list -m raftd"))
         self.assertIn("missing ziphash", self.call("! go mod verify 2>&1"))
         wrong_sum = "A" * 43 + "="

@@ -22,6 +22,8 @@ from three_nodes import three_free_ports
 
 ROOT = Path(__file__).resolve().parents[2]
 VERSION = (ROOT / "VERSION").read_text().strip()
+PYTHON_PAGE = "docs/python.md"
+JAVASCRIPT_PAGE = "docs/javascript.md"
 TUTORIAL = "docs/own-state-machine.md"
 LICENSE = (ROOT / "LICENSE").read_text()
 CANDIDATE = """
@@ -38,7 +40,7 @@ new Client().add("used").then((used) => console.log(100 - used, typeof new Machi
 """
 
 
-def examples(language, page="docs/clients.md"):
+def examples(language, page):
     """Returns a page's first example, and the later ones, which build on it."""
     first, *others = re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL)
     return first, others
@@ -87,13 +89,13 @@ class InstallTest(ClusterTest):
         python = self.folder / "venv/bin/python"
         self.call(python, "-m", "pip", "install", "--no-index", "--no-build-isolation", "--no-cache-dir", source)
         self.assertEqual([file.read_text() for file in self.folder.glob(f"venv/lib/**/raftd_client-{VERSION}.dist-info/**/LICENSE")], [LICENSE])
-        self.check_ten_lines(python, "first.py", examples("python")[0])
+        self.check_ten_lines(python, "first.py", examples("python", PYTHON_PAGE)[0])
         return python
 
     def test_python_from_the_wheel(self):
         self.make("dist-python")
         python = self.install_python(f"dist/raftd_client-{VERSION}-py3-none-any.whl")
-        others = "".join(examples("python")[1])
+        others = "".join(examples("python", PYTHON_PAGE)[1])
         output = self.call(python, self.write("others.py", "import raftd\ndb = raftd.Client()\n" + others))
         self.assertEqual(output.splitlines(), re.findall(r"print\(.*\)  # (.*)", others))
         self.write("wrong.py", "import raftd\nraftd.Client().put('k', 1, ttl='1s')\n")
@@ -128,10 +130,11 @@ class InstallTest(ClusterTest):
         package = self.folder / "node_modules/raftd-client"
         self.assertEqual((package / "LICENSE").read_text(), LICENSE)
         self.assertNotIn("dependencies", json.loads((package / "package.json").read_text()))
-        first, others = examples("js")
+        first, others = examples("js", JAVASCRIPT_PAGE)
         self.check_ten_lines("node", "first.mjs", first)
         start = 'import { Client } from "raftd-client";\nconst db = new Client();\n'
-        self.call("node", self.write("others.mjs", start + "".join(others) + "await db.close();\n"))
+        output = self.call("node", "--no-warnings", self.write("others.mjs", start + "".join(others) + "await db.close();\n"))
+        self.assertEqual(output.splitlines(), re.findall(r"console\.log\(.*\); // (.*)", "".join(others)))
         self.write("wrong.mts", start + 'await db.put("k", 1, { ttl: 1 });\n')
         errors = self.call("tsc", "--strict", "--noUncheckedIndexedAccess", "--noEmit", "--skipDefaultLibCheck",
                            "--module", "node16", "--target", "es2022",

@@ -1,5 +1,6 @@
 """Checks the manual against the program: the output of its examples, and figures that stand in two places."""
 
+import json
 import os
 import re
 import signal
@@ -54,6 +55,19 @@ class ExamplesTest(ClusterTest):
 
     def test_clients(self):
         self.check(manual.page("docs/clients.md"), 7)
+
+    def test_a_retry_needs_the_same_bytes(self) -> None:
+        node = self.cluster(1).start().nodes[0]
+
+        def send(body: str) -> dict[str, object]:
+            command = ["curl", "-sS", "-H", "Idempotency-Key: visit", "-d", body, f"http://127.0.0.1:{node.port}/v1/propose"]
+            return dict(json.loads(subprocess.check_output(command)))
+
+        body = '{"op":"add","key":"visits","by":1}'
+        self.assertEqual(send(body)["result"], {"value": 1})
+        for other in '{"by":1,"key":"visits","op":"add"}', body.replace(",", ", "):
+            self.assertEqual(send(other)["code"], "key_reused")
+        self.assertEqual(send(body)["result"], {"value": 1})
 
     def test_hashmap(self):
         self.check(manual.page("docs/state-machines.md", "hashmap"), 4)

@@ -31,6 +31,13 @@ SEARCHES = {
     "health check endpoint": "http-api.html",
     "compare-and-swap": "keys.html",
     "distributed lock": "recipes.html",
+    "idempotency key": "clients.html",
+    "python client": "python.html",
+    "asyncio": "python.html",
+    "typescript": "javascript.html",
+    "npm install": "javascript.html",
+    "golang": "go.html",
+    "maven": "java.html",
     "hardware requirements": "capacity.html",
     "is data encrypted at rest?": "faq.html",
 }
