@@ -104,7 +104,7 @@ static const struct finding_kind finding_idempotency_keys_dropped = {"idempotenc
 static const struct finding_kind finding_halted = {"halted", CHECKUP_PROBLEM};
 /* A node [cannot start the program of its service](troubleshooting.md#when-your-service-fails), and is not ready. */
 static const struct finding_kind finding_service_down = {"service_down", CHECKUP_PROBLEM};
-/* A [timer](own-state-machine.md#act-later) of the service fails. It stays, and runs again. */
+/* A [timer](service-recipes.md#schedule-tasks-with-timers) of the service fails. It stays, and runs again. */
 static const struct finding_kind finding_timer_fails = {"timer_fails", CHECKUP_WARNING};
 /* The oldest due [timer](machine-libraries.md#late-timers) is a minute or more late. */
 static const struct finding_kind finding_timers_late = {"timers_late", CHECKUP_HINT};

@@ -1,4 +1,4 @@
-"""Follows docs/own-state-machine.md and the upgrade of its job queue in a clone, with `make cluster` and the Python library."""
+"""Follows the three guides for services and the upgrade of their job queue in a clone, with `make cluster` and the Python library."""
 
 import importlib.util
 import itertools
@@ -19,6 +19,8 @@ from raftctl import ctl
 from three_nodes import SCRIPT, three_free_ports
 
 TUTORIAL = "docs/own-state-machine.md"
+RECIPES = "docs/service-recipes.md"
+PRODUCTION = "docs/service-production.md"
 JOBS = "server/machine/examples/jobs/jobs.py"
 LAST_RELEASE_AS_MACHINE = "8f5df06b"
 
@@ -53,8 +55,8 @@ class TutorialTest(LoggedTest):
         return "".join(itertools.takewhile(lambda line: not line.startswith("Logs:"), self.process.stdout))
 
     def start_cluster_for_worker(self, program: str, text: str) -> dict[str, str]:
-        """Puts the text's line for the worker into the token file. Returns the worker's environment."""
-        [role] = re.findall(r"(?m)^ *(command:\S+) +TOKEN ", text)
+        """Puts the text's role for the worker into the token file. Returns the worker's environment."""
+        [role] = re.findall(r"command:\S+", text)
         (self.folder / "tokens").write_text(f"{role} w-1 worker\npeer p-1\n")
         self.start_cluster(program, RAFTD_TOKEN_FILE=str(self.folder / "tokens"), RAFTD_TOKENS_OPTIONAL="true")
         self.assertIn('"operations"', self.run_shell(f"curl -sS -H 'Raft-Token: w-1' {self.url}/v1/whoami"))
@@ -93,15 +95,15 @@ class TutorialTest(LoggedTest):
                 self.skipTest("needs pydantic 2 or micromamba")
             programs = subprocess.check_output([Path(ROOT, "tests/fetch"), "python-3.14", "python=3.14", "pydantic=2"], text=True).strip()
             self.environment["PATH"] = f"{programs}:{os.environ['PATH']}"
-        self.write_bank(find_blocks("python", "Write handlers")[0])
+        [handler] = find_blocks("python", "Types", "docs/machine-libraries.md")
+        self.write_bank("service = bank\n" + handler)
         self.start_cluster("bank.py")
-        cheque = {"op": "deposit_cheque", "to": "ann"}
-        self.assertEqual(self.post("propose", **cheque, amount=5, issued="2001-02-03")["result"], 5)
-        self.assertIn("ValidationError", self.post("propose", **cheque, amount=5, issued="soon")["detail"])
-        self.assertEqual(self.post("propose", **cheque, amount=5, issued="9999-01-01")["refusal"]["code"], "postdated")
+        self.post("propose", op="buy", price="1.10", count=3)
+        self.assertEqual(self.post("query", op="balance", account="total")["result"], "3.30")
+        self.assertIn("ValidationError: price: Input should be a valid decimal", self.post("propose", op="buy", price="much", count=3)["detail"])
 
     def test_the_migration_converts_every_key_once(self) -> None:
-        _, handler, loop = find_blocks("python", "Migrate in batches")
+        _, handler, loop = find_blocks("python", "Migrate in batches", PRODUCTION)
         self.write_bank(handler + "@bank.command\ndef fill(state):\n    for n in range(2500): state[f'{n:04}'] = n\n"
                         "@bank.query\ndef dump(state): return list(state.values())\n")
         (self.folder / "loop.py").write_text(loop)
@@ -114,27 +116,40 @@ class TutorialTest(LoggedTest):
     def check_examples(self, text: str, min_count: int) -> None:
         manual.check(self, re.sub(r":800([123])/", lambda port: f":{self.port + int(port[1]) - 1}/", text), [], min_count)
 
-    def test_the_bank_works_from_the_first_deposit_until_after_the_migration(self) -> None:
-        self.write_bank("".join([*find_blocks("python", "A secondary index"), *find_blocks("python", "Schedule tasks with timers"),
-                                 find_blocks("python", "Send mail through a worker")[0]]))
+    def test_the_migration_follows_the_tutorial(self) -> None:
+        self.write_bank()
         self.start_cluster("bank.py")
-        for heading in "A bank in fifteen lines", "A secondary index", "Send mail through a worker":
-            self.check_examples(manual.page(TUTORIAL, heading), 2)
-        schedule, read = find_blocks("sh", "Schedule tasks with timers")[0].split("sleep 3\n")
-        self.check_examples(f"```sh\n{schedule}```", 1)
-        wait_for(lambda: self.post("query", op="balance", account="bob")["result"], "the timer has run")
-        self.check_examples(f"```sh\n{read}```", 1)
-        self.stop_cluster()
+        self.check_examples(manual.page(TUTORIAL), 2)
+        self.migrate_bank()
+        self.assertEqual(self.post("propose", op="deposit", to="ann", amount=5)["result"], 10)
 
-        handlers, migrate, loop = find_blocks("python", "Migrate in batches")
+    def migrate_bank(self) -> None:
+        self.stop_cluster()
+        handlers, migrate, loop = find_blocks("python", "Migrate in batches", PRODUCTION)
         [first_handlers] = re.findall(r"(?s)@bank.*(?=if __name__)", find_blocks("python", "A bank in fifteen lines")[0])
         bank = self.folder / "bank.py"
         bank.write_text(bank.read_text().replace(first_handlers, handlers + migrate))
-        (self.folder / "loop.py").write_text(loop)
+        (self.folder / "migrate.py").write_text(loop)
         self.start_cluster("bank.py")
         self.assertEqual(self.post("query", op="balance", account="ann")["result"], 5)
-        self.run_shell(f"PYTHONPATH=api/python RAFTD_URLS={self.url} python3 loop.py")
-        self.check_examples(manual.page(TUTORIAL, "Migrate in batches"), 2)
+        section = manual.page(PRODUCTION, "Migrate in batches")
+        [command] = re.findall(r"`(PYTHONPATH=.*?)`", section)
+        self.run_shell(f"RAFTD_URLS={self.url} {command}")
+        self.check_examples(section, 1)
+
+    def test_the_recipes_work_before_and_after_the_migration(self) -> None:
+        self.write_bank("".join([*find_blocks("python", "A secondary index", RECIPES), *find_blocks("python", "Schedule tasks with timers", RECIPES),
+                                 find_blocks("python", "Send mail through a worker", RECIPES)[0]]))
+        self.start_cluster("bank.py")
+        self.check_examples(manual.page(TUTORIAL), 2)
+        self.check_examples(manual.page(RECIPES, "A secondary index"), 3)
+        schedule, read = find_blocks("sh", "Schedule tasks with timers", RECIPES)[0].split("sleep 3\n")
+        self.check_examples(f"```sh\n{schedule}```", 1)
+        wait_for(lambda: self.post("query", op="balance", account="bob")["result"], "the timer has run")
+        self.check_examples(f"```sh\n{read}```", 1)
+        self.check_examples(manual.page(RECIPES, "Send mail through a worker"), 1)
+
+        self.migrate_bank()
         self.post("propose", op="subscribe", account="bob")
         self.assertEqual(self.post("query", op="balance", account="bob")["result"], 8)
         self.assertEqual(self.post("query", op="newest_payments", account="ann")["result"],
@@ -142,13 +157,13 @@ class TutorialTest(LoggedTest):
         self.assertEqual(self.post("query", op="next_mail")["result"][1]["to"], "ann")
 
     def test_the_bonus_recurs_without_drift(self) -> None:
-        self.write_bank(find_blocks("python", "Schedule tasks with timers")[1])
+        self.write_bank(find_blocks("python", "Schedule tasks with timers", RECIPES)[1])
         (self.folder / "pay.py").write_text("from bank import bank\nbox = bank.sandbox()\nbox.propose({'op': 'subscribe', 'account': 'ann'})\n"
                                             "box.advance(3 * 24 * 3600)\nprint(box.query({'op': 'balance', 'account': 'ann'}))\n")
         self.assertEqual(self.run_shell("PYTHONPATH=api/python python3 pay.py"), "4\n")
 
     def test_the_second_index_lists_the_newest_payments(self) -> None:
-        self.write_bank(find_blocks("python", "A secondary index")[0])
+        self.write_bank(find_blocks("python", "A secondary index", RECIPES)[0])
         self.start_cluster("bank.py")
         for amount in range(120):
             self.post("propose", op="add_payment", account=["ann", "bob"][amount % 2], amount=amount)
@@ -156,9 +171,9 @@ class TutorialTest(LoggedTest):
         self.assertEqual([payment["amount"] for payment in payments], list(range(118, 18, -2)))
 
     def test_the_worker_sends_each_mail(self) -> None:
-        handlers, loop = find_blocks("python", "Send mail through a worker")
+        handlers, loop = find_blocks("python", "Send mail through a worker", RECIPES)
         self.write_bank(handlers)
-        environment = self.start_cluster_for_worker("bank.py", manual.page(TUTORIAL, "Who may call the handlers?"))
+        environment = self.start_cluster_for_worker("bank.py", manual.page("docs/tokens.md", "Limit a token to operations"))
         with subprocess.Popen(["python3", "-c", loop], env=environment, stdout=subprocess.PIPE, text=True) as worker:
             try:
                 assert worker.stdout

@@ -89,8 +89,8 @@ until_true 10 "after the manual's commands, etcd's unit runs it" in_container cu
 in_container sh -ec 'systemctl stop etcd; rm -r /etc/systemd/system/etcd.service.d /var/lib/etcd/default'
 awk '/^```python/ { inside = 1; next } inside && /^```/ { exit } inside' docs/own-state-machine.md | docker exec -i "$container" sh -c 'cat >bank.py'
 in_container sh -ec "systemctl stop raftd; rm -r /var/lib/raftd/* /run/systemd/system/raftd.service.d; systemctl daemon-reload
-    $(grep -A1 -x 'apt-get install -y python3' docs/own-state-machine.md)
-    echo $(grep -o "'RAFTD_MACHINE=.*'" docs/own-state-machine.md) >>/etc/default/raftd
+    $(grep -A1 -x 'apt-get install -y python3' docs/service-production.md)
+    echo $(grep -o "'RAFTD_MACHINE=.*'" docs/service-production.md) >>/etc/default/raftd
     systemctl start raftd" >"$work/log" 2>&1 || { cat "$work/log"; fail "the tutorial's service does not start"; }
 until_true 10 "it runs the tutorial's service" in_container raftctl propose '{"op":"deposit","to":"ann","amount":5}'
 in_container python3 -m unittest discover -q /usr/share/raftd/examples/jobs || fail "the example does not find the Python library"

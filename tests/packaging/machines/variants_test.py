@@ -50,7 +50,7 @@ class StateMachinesTest(FleetTest):
         self.assertIn("42", node1.run("rm app.db-wal; raftd-node restore app.db; raftctl sql 'SELECT id FROM colors'").splitlines()[-1])
 
     def test_the_service_of_the_tutorial(self):
-        section = manual.page("docs/own-state-machine.md", "Run it under systemd")
+        section = manual.page("docs/service-production.md", "Run it under systemd")
         program = re.search(r"```python\n(.*?)```", manual.page("docs/own-state-machine.md"), re.DOTALL)[1]
         for machine in self.add_machines(*HOSTS):
             machine.write("bank.py", program.encode())

@@ -58,8 +58,8 @@ expect_error 'as root' 'setpriv --reuid raftd /usr/local/share/raftd/install.sh 
 check "the script installs a node, and starts nothing"
 
 awk '/^```python/ { inside = 1; next } inside && /^```/ { exit } inside' docs/own-state-machine.md | docker exec -i "$container" sh -c 'cat >/root/bank.py'
-run "$(grep -A1 -x 'apt-get install -y python3' docs/own-state-machine.md)
-    echo $(grep -o "'RAFTD_MACHINE=.*'" docs/own-state-machine.md) >>/etc/default/raftd; systemctl enable --now raftd" ||
+run "$(grep -A1 -x 'apt-get install -y python3' docs/service-production.md)
+    echo $(grep -o "'RAFTD_MACHINE=.*'" docs/service-production.md) >>/etc/default/raftd; systemctl enable --now raftd" ||
     fail "the tutorial's service starts"
 deposit="raftctl --timeout 60s propose '{\"op\":\"deposit\",\"to\":\"ann\",\"amount\":5}'"
 expect '^5$' "$deposit"
