@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 
-from harness import ROOT, wait_for
+from harness import ROOT, Node, wait_for
 
 OUTPUT_LINE = re.compile(r"# ([\[{\d\"].*|[a-z]\S*)$")
 BEFORE_BUNDLES = "243c962a"  # 1.0.0, the last release whose guides set machines up by hand. Its recipes must keep working.
@@ -71,7 +71,7 @@ def examples(text):
                 found[-1][1].append(output[1])
             else:
                 command = command + "\n" + line if continued else line
-                continued = line.endswith(("\\", "|")) or command.count("'") % 2 == 1
+                continued = line.endswith(("\\", "|")) or command.count("'") % 2 == 1 or (command.startswith("for ") and line != "done")
     return found
 
 
@@ -81,6 +81,13 @@ def pattern(line):
     return re.sub(r':N(?=[,}\\])', r":\\d+", exact) + "$"
 
 
+def replace_ports(command: str, nodes: list[Node]) -> str:
+    """Returns the command with the nodes' ports in place of 8001, 8002, ..., in URLs and in the list of a loop."""
+    for number, node in enumerate(nodes, 1):
+        command = re.sub(rf"(?<=:)800{number}(?=/)|(?<= )800{number}(?=[ ;])", str(node.port), command)
+    return command
+
+
 def check(test, text, nodes, min_count):
     """Runs the examples in order, with these nodes replacing ports 8001, 8002, ... Asserts that there are at least `min_count`.
     If a command uses a "modified" value, an ETag, an index or a session from an earlier output, substitutes the value from this run."""
@@ -88,8 +95,7 @@ def check(test, text, nodes, min_count):
     modified = {}
     test.assertGreaterEqual(len(cases), min_count)
     for command, lines in cases:
-        for number, node in enumerate(nodes, 1):
-            command = command.replace(f":800{number}/", f":{node.port}/")
+        command = replace_ports(command, nodes)
         command = re.sub(r'"modified":(\d+)', lambda shown: f'"modified":{modified[shown[1]]}', command)
         command = re.sub(r'If-Match: "(\d+)"', lambda shown: f'If-Match: "{modified[shown[1]]}"', command)
         command = re.sub(r"(session|min_index)=(\d+)", lambda shown: f"{shown[1]}={modified.get(shown[2], shown[2])}", command)

@@ -73,7 +73,7 @@ class ExamplesTest(ClusterTest):
         self.check(manual.page("docs/state-machines.md", "hashmap"), 4)
 
     def test_recipes(self):
-        self.check(manual.page("docs/recipes.md"), 11)
+        self.check(manual.page("docs/recipes.md"), 10)
 
     def run_in_background(self, command, nodes):
         folder = tempfile.TemporaryDirectory()
