@@ -8,7 +8,9 @@ import resource
 import signal
 import sqlite3
 import subprocess
+import time
 import unittest
+from typing import Any
 
 import key_service
 import manual
@@ -19,7 +21,8 @@ from terminal import Terminal
 
 BUILD = os.path.dirname(os.path.abspath(RAFTD))
 RECIPE = manual.page("docs/backup.md", "Undo a mistake: recover deleted keys or a point in time")
-RECIPE_BLOCKS = re.findall(r"^```sh\n(.*?)^```$", RECIPE, re.MULTILINE | re.DOTALL)
+FIND_BY_TIME = manual.find_block(RECIPE, "journalctl")
+RECIPE_BLOCKS = [block for block in re.findall(r"^```sh\n(.*?)^```$", RECIPE, re.MULTILINE | re.DOTALL) if block != FIND_BY_TIME]
 
 
 def put(node: Node, key: str, value: object = 1) -> int:
@@ -85,6 +88,31 @@ class RecipeTest(ReplayTest):
 
         restored = self.start_node("--restore", os.path.join(cluster.directory, "undo.snapshot"))
         self.assertEqual(self.run_script(restored, "raftctl get --prefix app/").split(), ["app/a", "1", "app/b", "2"])
+
+    def test_find_a_mistake_by_its_time(self) -> None:
+        """Reads the nodes' output in place of the journal. tests/packaging/machines uses a real one."""
+        _, save, bring_back = RECIPE_BLOCKS[:3]
+        cluster = self.cluster(extra=["--audit-log", "-"], environment={"RAFTD_AUDIT_WRITES": "true", "TZ": "JST-9"}).start()
+        first, second, third = cluster.nodes
+        start = time.time()
+        indexes = [put(third, "app/a"), second.ask("DELETE", "/v1/kv/app/?prefix").json()["index"], put(first, "app/later", 3)]
+        periods = sorted({time.strftime("%Y-%m-%dT%H:%M", time.gmtime(moment))[:-1] for moment in (start, time.time() + 1)})
+        cluster.wait_equal()
+
+        def list_writes(*periods: str) -> list[Any]:
+            script = "".join(FIND_BY_TIME.replace("2026-11-23T09:1", period) for period in periods)
+            return [json.loads(line) for line in self.run_script(first, "ssh() { cat $1.log; }\n" + script).splitlines()]
+
+        wait_for(lambda: len(list_writes(*periods)) >= len(indexes), "each write is in a log")
+        writes = list_writes(*periods)
+        self.assertEqual(sorted((line["index"], line["node"]) for line in writes), list(zip(indexes, (3, 2, 1))))
+        self.assertEqual(writes, sorted(writes, key=lambda line: line["time"]))
+        self.assertEqual(list_writes("2001-01-01T00:0"), [])
+        shown = json.loads(manual.list_shown_lines(FIND_BY_TIME)[0])
+        [mistake] = [line for line in writes if line["keys"] == shown["keys"]]
+        self.assertEqual((list(mistake), mistake["request"], mistake["outcome"]), (list(shown), shown["request"], shown["outcome"]))
+        self.run_script(first, save.replace("811", str(mistake["index"] - 1)) + bring_back)
+        self.assertEqual(self.run_script(first, "raftctl get --prefix app/").split(), ["app/a", "1", "app/later", "3"])
 
     def test_undo_with_etcd_users(self) -> None:
         find, save, bring_back = RECIPE_BLOCKS[:3]

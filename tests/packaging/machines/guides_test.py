@@ -67,7 +67,7 @@ class GuidesTest(FleetTest):
 
     def change_option(self):
         pids = self.list_pids()
-        self.desk.run("echo RAFTD_ALLOW_HOST=balancer >>options; raftd-bundle --name balancer")
+        self.desk.run("echo RAFTD_ALLOW_HOST=balancer >>options; echo RAFTD_AUDIT_WRITES=true >>options; raftd-bundle --name balancer")
         for _ in range(2):  # The reminder stays until the restart.
             self.assertEqual(self.follow("running", "Install the bundles").count("systemctl restart raftd"), 3)
         self.assertEqual(self.list_pids(), pids)
@@ -75,6 +75,13 @@ class GuidesTest(FleetTest):
             self.machines[host].run("systemctl restart raftd; until raftd health --ready https://localhost:8001; do sleep 0.1; done")
         self.assertNotIn("restart", self.follow("running", "Install the bundles"))
         self.wait_for_output(self.desk, "curl -K curlrc --connect-to balancer:443:node2:8001 https://balancer/v1/kv/greeting", "hello")
+
+    def find_mistake_by_time(self) -> None:
+        """Searches a whole year, so that the write cannot miss the period."""
+        year = self.desk.run("date -u +%Y; raftctl put app/a 1 >/dev/null; raftctl del --prefix app/ >/dev/null")
+        block = manual.find_block(manual.page("docs/backup.md"), "journalctl").replace("2026-11-23T09:1", year)
+        shown = manual.list_shown_lines(block)[0]
+        self.wait_for_output(self.desk, block, shown[shown.index('"outcome"'):])
 
     def test_tokens_certificates_and_options(self):
         self.set_up_cluster()
@@ -85,6 +92,7 @@ class GuidesTest(FleetTest):
         self.replace_authority()
         self.assertEqual(self.list_pids(), pids)
         self.change_option()
+        self.find_mistake_by_time()
         self.wait_for_health()
         self.assert_nothing_lost()
 
