@@ -50,7 +50,7 @@ static const struct problem_row rows[PROBLEM_CODE_COUNT] = {
     [PROBLEM_WRONG_HOST] = {"wrong_host", "Unknown host name", 421},
     /* The state machine has rejected the command or query. Retry: no. */
     [PROBLEM_INVALID_COMMAND] = {"invalid_command", "Rejected by the state machine", 422},
-    /* The idempotency key belongs to a different command. Retry: with a new idempotency key. */
+    /* The idempotency key was used with another body. Retry: with the first body, or a different command with a new key. */
     [PROBLEM_KEY_REUSED] = {"key_reused", "Idempotency key already used for another command", 422},
     /* A queue is full, or the node is otherwise [overloaded](capacity.md#overload). Retry: after `Retry-After`. */
     [PROBLEM_OVERLOADED] = {"overloaded", "Overloaded", 429},
