@@ -30,6 +30,13 @@ class ManualTest(unittest.TestCase):
                                  measured["`Range` of one key a second, 64 connections"], f"{large[0]} to {large[-1]}",
                                  measured["ConfigMaps created a second through kube-apiserver 1.34"], event])
 
+    def test_readme_quotes_the_tested_example_of_each_language(self):
+        rows = re.findall(r"^\| \[\w+\]\((\S+)\) \| `(.+)` \| `(.+)` \|$", manual.page("README.md", "Call it from your language"), re.MULTILINE)
+        self.assertEqual(len(rows), 4)
+        for page, *calls in rows:
+            for call in calls:
+                self.assertRegex(manual.page(page), r"(?s)" + r".*".join(re.escape(part.strip()) for part in call.split("...")))
+
     def test_the_sum_of_the_memory_table_is_right(self):
         parts = manual.memory_mib()
         self.assertEqual(len(parts), 6)
