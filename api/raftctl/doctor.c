@@ -32,7 +32,7 @@ static bool is_port_mapped(const struct ctl *ctl, const char *url) {
 
 int doctor_run(struct ctl *ctl) {
     struct raftclient_request request = {
-        .size = sizeof request, .method = "GET", .path = "/v1/doctor", .attempt_ms = DOCTOR_MS};
+        .size = sizeof request, .method = "GET", .path = findings_choose_path(ctl->options->json), .attempt_ms = DOCTOR_MS};
     const char *url, *second;
     uint64_t id;
     bool healthy = false;

@@ -4,6 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
+/* The columns at which a cure begins. */
+enum { SHORT_INDENT = 9, FULL_INDENT = 19 };
+
 static bool has_code(const cJSON *finding, const char *code) {
     return strcmp(response_json_text(finding, "code"), code) == 0;
 }
@@ -23,13 +26,52 @@ static void print_problem(const cJSON *finding, FILE *out) {
     response_json_print(response_json_text(finding, "problem"), out);
 }
 
+/* Prints a step from the current column on, and its further lines at `indent`. The command has a line of its own, so that
+ * it can be copied. */
+static void print_step(const cJSON *step, int indent, FILE *out) {
+    const char *words = response_json_text(step, "words");
+    const char *command = response_json_text(step, "command");
+    const char *remark = response_json_text(step, "remark");
+    response_json_print(words, out);
+    if (words[0] != '\0' && command[0] != '\0') {
+        indent += 2;
+        fprintf(out, ":\n%*s", indent, "");
+    }
+    response_json_print(command, out);
+    if (remark[0] != '\0') {
+        fprintf(out, "\n%*s# ", indent, "");
+        response_json_print(remark, out);
+    }
+    fputc('\n', out);
+}
+
+/* Prints the steps from the current column on, which is `indent`. Several steps get numbers. */
+static void print_steps(const cJSON *steps, int indent, FILE *out) {
+    if (cJSON_GetArraySize(steps) == 1) {
+        print_step(steps->child, indent, out);
+        return;
+    }
+    const cJSON *step;
+    int number = 0;
+    cJSON_ArrayForEach(step, steps) {
+        fprintf(out, "%*s", number > 0 ? indent : 0, "");
+        const int width = fprintf(out, "%d. ", ++number);
+        print_step(step, indent + width, out);
+    }
+}
+
 /* Prints the cause and the cure. The remark gets its own line, since an interactive zsh does not ignore a pasted one. */
 static void print_short_finding(const cJSON *finding, FILE *out) {
+    const cJSON *steps = response_json_array(finding, "steps");
+    print_problem(finding, out);
+    fprintf(out, "\n%*s", SHORT_INDENT, "");
+    if (cJSON_GetArraySize(steps) > 0) { /* A node before 0.7.0 sends none. */
+        print_steps(steps, SHORT_INDENT, out);
+        return;
+    }
     const char *advice = response_json_text(finding, "command");
     const char *remark = strstr(advice, "   # ");
     char *command = remark != NULL ? strndup(advice, (size_t)(remark - advice)) : NULL;
-    print_problem(finding, out);
-    fputs("\n         ", out);
     response_json_print(command != NULL ? command : advice, out);
     if (command != NULL) {
         fputs("\n      ", out);
@@ -40,7 +82,8 @@ static void print_short_finding(const cJSON *finding, FILE *out) {
 }
 
 /* Prints a finding. Those in `outage`, which may be NULL, that belong to it become further lines of its evidence. */
-static void print_full_finding(const cJSON *finding, const cJSON *outage, FILE *out) {
+static void print_full_finding(const cJSON *finding, const cJSON *outage, enum findings_form form, FILE *out) {
+    const cJSON *steps = response_json_array(finding, "steps");
     const cJSON *part;
     print_problem(finding, out);
     fputs("\n         evidence: ", out);
@@ -54,12 +97,23 @@ static void print_full_finding(const cJSON *finding, const cJSON *outage, FILE *
         }
     }
     fputs("\n         do:       ", out);
+    if (cJSON_GetArraySize(steps) > 1 && (outage != NULL || form == FINDINGS_EVIDENCE)) {
+        print_steps(steps, FULL_INDENT, out);
+        return;
+    }
     response_json_print(response_json_text(finding, "command"), out);
     fputc('\n', out);
 }
 
+const char *findings_choose_path(bool wants_json) {
+    return wants_json ? "/v1/doctor" : "/v1/doctor?steps=true";
+}
+
 enum findings_form findings_choose_form(FILE *out, bool wants_evidence) {
-    return !wants_evidence && isatty(fileno(out)) ? FINDINGS_SHORT : FINDINGS_FULL;
+    if (!isatty(fileno(out))) {
+        return FINDINGS_FULL;
+    }
+    return wants_evidence ? FINDINGS_EVIDENCE : FINDINGS_SHORT;
 }
 
 bool findings_show(const cJSON *response, enum findings_form form, FILE *out, bool *out_healthy) {
@@ -84,7 +138,7 @@ bool findings_show(const cJSON *response, enum findings_form form, FILE *out, bo
         if (form == FINDINGS_SHORT) {
             print_short_finding(finding, out);
         } else {
-            print_full_finding(finding, is_outage ? findings : NULL, out);
+            print_full_finding(finding, is_outage ? findings : NULL, form, out);
         }
     }
     if (form == FINDINGS_SHORT && cJSON_GetArraySize(findings) > 0) {

@@ -4,10 +4,15 @@
 
 #include "server/replies/response_json.h"
 
-/* The short form is for people: only causes and cures. The full form is for scripts too, so its layout never changes. */
-enum findings_form { FINDINGS_SHORT, FINDINGS_FULL };
+enum findings_form {
+    FINDINGS_SHORT,    /* For a terminal: the causes, and each cure as a list of steps. */
+    FINDINGS_EVIDENCE, /* For a terminal, with the evidence. */
+    FINDINGS_FULL      /* For scripts too, so its layout never changes: only an outage has continuation lines. */
+};
 
-/* Returns the short form if `out` is a terminal and the user has not requested the evidence. */
+/* Returns the path to request. A user who wants the response itself gets it without the steps. */
+const char *findings_choose_path(bool wants_json);
+/* Returns the full form unless `out` is a terminal. */
 enum findings_form findings_choose_form(FILE *out, bool wants_evidence);
 /* Prints the findings, unless `out` is NULL. Returns false, and prints nothing, if `response` is not a response of
  * /v1/doctor. */

@@ -103,13 +103,14 @@ static int print_response(const struct doctor_request *request, const struct loc
 
 int doctor_run(const struct doctor_request *request, FILE *out, FILE *errors) {
     char token[TOKENS_TOKEN_MAX + 1];
-    char url[LOCAL_NODE_URL_SIZE + 16];
+    char url[LOCAL_NODE_URL_SIZE + 32];
     if (!find_token(request, token, errors)) {
         return DOCTOR_NO_ANSWER;
     }
     struct local_node_response response = {.body = memory_alloc(DOCTOR_BODY_MAX), .capacity = DOCTOR_BODY_MAX};
-    snprintf(url, sizeof url, "%s/v1/doctor", request->local.base);
+    snprintf(url, sizeof url, "%s%s", request->local.base, findings_choose_path(request->json));
     local_node_get(&request->local, url, token[0] != '\0' ? token : NULL, DOCTOR_TIMEOUT_MS, &response);
+    url[strcspn(url, "?")] = '\0'; /* Messages name the path alone. */
     int code = print_response(request, &response, url, out, errors);
     free(response.body);
     return code;

@@ -32,7 +32,8 @@ class DoctorHeadingTest(unittest.TestCase):
         self.addCleanup(self.server.shutdown)
 
     def read_heading(self, url, status, client_url):
-        self.server.responses = {"/v1/doctor": (200, {"healthy": True, "findings": []}), "/v1/status": (status, {"client_url": client_url})}
+        self.server.responses = {"/v1/doctor?steps=true": (200, {"healthy": True, "findings": []}),
+                                 "/v1/status": (status, {"client_url": client_url})}
         done = subprocess.run([RAFTCTL, "--endpoints", url, "--timeout", "60s", "doctor"], check=True, capture_output=True, text=True,
                               env={name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")})
         return done.stdout.partition("\n")[0]

@@ -137,6 +137,25 @@ class Doctor(ClusterTest):
             self.assertIn("evidence: the configuration has 1 voter", read_on_terminal(*command, "--evidence"))
             self.assertIn("evidence: the configuration has 1 voter", subprocess.run(command, capture_output=True, text=True, check=False).stdout)
 
+    def test_an_outage_is_a_list_of_steps_and_a_lone_learner_names_the_failover(self) -> None:
+        cluster = self.cluster().start()
+        survivor, dead, frozen = cluster.nodes
+        learner = cluster.add_node(4, "--join", url(survivor), "--learner")
+        learner.start().wait_ready()
+        dead.kill()
+        frozen.freeze()
+        wait_for(lambda: not survivor.status()["leader"], "the survivor has no leader")
+        self.assertRegex(read_on_terminal(RAFTCTL, "doctor", "--endpoints", url(survivor)),
+                         rf"\n +1\. start node 2.*\n +2\. .*\n +raftd doctor {url(frozen)}\r\n +3\. ")
+
+        frozen.kill()
+        survivor.kill()
+        wait_for(lambda: not learner.status()["leader"], "the learner has no leader")
+        code, text = self.doctor(learner)
+        self.assertEqual(code, 1)
+        self.assertRegex(text, r"(?s)do: +1\. find out .* 4\. only if they are gone for good: docs/standby\.md")
+        self.assertEqual(set(self.findings(learner)["no_leader", None]), {"severity", "code", "node", "problem", "evidence", "command"})
+
     def test_advice_under_compose(self):
         cluster = self.cluster()
         compose = {"MANAGED_BY": "compose", "COMPOSE_PROJECT_NAME": "shop"}

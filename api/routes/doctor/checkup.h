@@ -28,7 +28,7 @@ enum {
     CHECKUP_NODES_MAX = RAFT_MEMBERS_MAX + 1, /* The node itself may stand outside the configuration. */
     CHECKUP_APART_MS = 1000,
     CHECKUP_FINDINGS_MAX = 256,
-    CHECKUP_STEPS_MAX = 6,
+    CHECKUP_STEPS_MAX = 10,
     CHECKUP_TEXT_SIZE = 512,
     CHECKUP_COMMAND_SIZE = 2 * SERVICE_COMMAND_SIZE,
     CHECKUP_OPTION_WARNINGS_MAX = 8, /* For one node. Its log has all. */
@@ -278,13 +278,15 @@ enum checkup_step_flags {
     STEP_PLAIN = 0,
     STEP_CONDITIONAL = 1 << 0, /* The words are the condition under which the command applies. */
     STEP_OR_REPLACE = 1 << 1,  /* The remark offers to replace the node instead. */
+    STEP_GIVES_UP = 1 << 2,    /* The last resort without a majority: it abandons the missing voters. */
     /* The following flags only affect how checkup_finish_advice joins the steps. */
-    STEP_WORDS_LAST = 1 << 2, /* The words follow the command, as a comment. */
-    STEP_IN_COMMENT = 1 << 3, /* The whole step is a comment on the previous one. */
-    STEP_OWN_COMMENT = 1 << 4 /* The remark begins with "#" even within a comment. */
+    STEP_WORDS_LAST = 1 << 3, /* The words follow the command, as a comment. */
+    STEP_IN_COMMENT = 1 << 4, /* The whole step is a comment on the previous one. */
+    STEP_OWN_COMMENT = 1 << 5 /* The remark begins with "#" even within a comment. */
 };
 
-/* One step of a cure. Each text may be empty. */
+/* One step of a cure. Each text may be empty. A further branch or action ("if ...", "otherwise ...", "then ...") is a
+ * further step. Only a precaution that must come first stays with its step. */
 struct checkup_step {
     unsigned flags;
     char words[CHECKUP_TEXT_SIZE]; /* The purpose, place or condition of the command; without one, the instruction. */
@@ -361,6 +363,8 @@ raft_node_id checkup_find_survivor(const struct checkup *checkup);
 raft_node_id checkup_find_spare_voter(const struct checkup *checkup);
 /* Returns a member that leads and cannot call this node, or NULL. */
 const struct checkup_node *checkup_find_blocked_leader(const struct checkup *checkup);
+/* Returns true if this node is a permanent learner on a machine, and no voter responds to it as a member. */
+bool checkup_is_lone_standby(const struct checkup *checkup);
 /* Returns the URL at which the caller of the doctor reaches the node, or its peer URL if that is unknown. */
 const char *checkup_client_url(const struct checkup_node *node);
 /* Returns a member's URL for the --join of node `id`, preferably the leader's. */
@@ -457,6 +461,8 @@ void checkup_advise_text(struct checkup_finding *found, const char *format, ...)
 /* Appends a step. `format` gives its words. */
 void checkup_add_step(struct checkup_finding *found, unsigned flags, struct service_command command, const char *format,
                       ...) __attribute__((format(printf, 4, 5)));
+/* Appends a step that has only words. */
+void checkup_add_text(struct checkup_finding *found, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Appends a further command to the last step. */
 void checkup_add_command(struct checkup_finding *found, struct service_command command);
 /* Makes the last step, which has only a command so far, depend on a condition. */

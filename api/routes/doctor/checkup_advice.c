@@ -155,6 +155,15 @@ void checkup_add_step(struct checkup_finding *found, unsigned flags, struct serv
     }
 }
 
+void checkup_add_text(struct checkup_finding *found, const char *format, ...) {
+    char words[CHECKUP_TEXT_SIZE];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(words, sizeof words, format, arguments);
+    va_end(arguments);
+    checkup_add_step(found, STEP_PLAIN, CHECKUP_NO_COMMAND, "%s", words);
+}
+
 void checkup_add_command(struct checkup_finding *found, struct service_command command) {
     if (found->step_count == 0 || get_last_step(found)->command.form == SERVICE_WORDS) {
         checkup_add_step(found, STEP_PLAIN, command, "%s", "");

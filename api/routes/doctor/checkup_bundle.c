@@ -92,7 +92,7 @@ static struct service_command format_removal(raft_node_id id) {
 
 static void advise_without_leader(const struct situation *situation, struct checkup_finding *found) {
     const struct checkup *checkup = situation->checkup;
-    if (checkup_find_blocked_leader(checkup) != NULL) {
+    if (checkup_find_blocked_leader(checkup) != NULL || checkup_is_lone_standby(checkup)) {
         return;
     }
     if (has_fact(situation, VOTERS_ELSEWHERE)) {
@@ -105,7 +105,8 @@ static void advise_without_leader(const struct situation *situation, struct chec
         return;
     }
     if (has_fact(situation, VOTERS_SILENT) && found->steps[0].command.form != SERVICE_WORDS) {
-        found->step_count = 1; /* The first step starts or checks the silent voters, which may have the newest log. */
+        /* The other steps start or check the silent voters, which may have the newest log. */
+        found->step_count -= (found->steps[found->step_count - 1].flags & STEP_GIVES_UP) != 0 ? 1 : 0;
     } else {
         clear_advice(found);
         checkup_add_step(found, STEP_CONDITIONAL, CHECKUP_NO_COMMAND, "if a disk is merely not mounted, " MOUNT_AGAIN);
@@ -186,7 +187,8 @@ static void advise_other_cluster(const struct situation *situation, struct check
     } else if (situation->checkup->leader != 0) {
         clear_advice(found);
         add_join(situation, found, "if that data is old");
-        checkup_remark(found, "otherwise correct the host name or port of %s", situation->node->url);
+        checkup_add_step(found, STEP_IN_COMMENT, CHECKUP_NO_COMMAND, "otherwise correct the host name or port of %s",
+                         situation->node->url);
     }
 }
 
@@ -282,6 +284,7 @@ static void advise_outdated(const struct situation *situation, struct checkup_fi
 
 /* Keeps the first step, which takes a backup. */
 static void advise_lost_files(const struct situation *situation, struct checkup_finding *found) {
+    found->step_count = 1;
     checkup_say(found->steps[0].remark, "%s", checkup_describe_undo(situation->node));
     if (checkup_is_replaceable(situation->checkup, situation->node)) {
         add_join(situation, found, "if the problem stays");
@@ -306,7 +309,8 @@ static void advise_renewal(const struct situation *situation, struct checkup_fin
     (void)situation;
     clear_advice(found);
     add_update(found, "to renew the certificates, " CHECKUP_IN_FOLDER);
-    checkup_remark(found, "no node restarts; if the authority expires, see docs/tls.md");
+    checkup_remark(found, "no node restarts");
+    checkup_add_text(found, "if the authority expires, see docs/tls.md");
 }
 
 static void advise_token_change(const struct situation *situation, struct checkup_finding *found) {

@@ -11,41 +11,93 @@
 #include <string.h>
 
 #define MAJORITY_DOCS      "docs/troubleshooting.md, \"When a majority is lost\""
+#define STANDBY_DOCS       "docs/standby.md, \"Fail over to the standby\""
 #define ON_ANOTHER_MACHINE "on another machine, with the same security options"
 
 static const struct service_command member_addition = {"etcdctl member add NAME --peer-urls URL", SERVICE_TEMPLATE};
 
-/* Returns a voter that may be in the majority that this node lacks, or else this node. Prefers one that does not respond.
- */
+/* Returns a voter that may be in the majority that this node lacks, or else this node. Prefers one that does not respond,
+ * and among those one that may still run. */
 static const struct checkup_node *find_missing_voter(const struct checkup *checkup) {
     const struct checkup_node *missing = checkup_find(checkup, checkup->self);
-    for (size_t i = 0; i < checkup->count; i++) {
-        const struct checkup_node *node = &checkup->nodes[i];
-        if (node->voter && node->id != checkup->self && !checkup_takes_part(checkup, node)) {
-            missing = node;
-            if (!node->answered) {
-                break;
-            }
+    for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
+        if (!node->voter || node->id == checkup->self || checkup_takes_part(checkup, node)) {
+            continue;
         }
+        if (!node->answered && !checkup_is_stopped(checkup, node)) {
+            return node;
+        }
+        missing = missing->answered ? node : missing;
     }
     return missing;
+}
+
+struct stopped_voters {
+    size_t count;
+    char names[CHECKUP_TEXT_SIZE / 4]; /* "node 2, node 3" */
+    struct service_command start;      /* Starts all of them. */
+};
+
+static struct stopped_voters list_stopped_voters(const struct checkup *checkup) {
+    struct stopped_voters stopped = {0};
+    raft_node_id ids[CHECKUP_NODES_MAX];
+    for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
+        if (node->voter && checkup_is_stopped(checkup, node)) {
+            text_append(stopped.names, sizeof stopped.names, "%snode %s", stopped.count > 0 ? ", " : "", node->label.text);
+            ids[stopped.count++] = node->id;
+        }
+    }
+    stopped.start = checkup_start_command(checkup, ids, stopped.count);
+    return stopped;
 }
 
 /* A voter that is not found, or not reached, may run. A recovery would then make a second cluster. */
 static void advise_other_view(const struct checkup *checkup, const struct checkup_voters *voters,
                               struct checkup_finding *found) {
+    const struct stopped_voters stopped = list_stopped_voters(checkup);
     const struct checkup_node *missing = find_missing_voter(checkup);
-    checkup_advise(found, checkup_doctor_command(checkup, missing->id, checkup_client_url(missing)));
+    if (stopped.count > 0) {
+        checkup_add_step(found, STEP_PLAIN, stopped.start, "start %s", stopped.names);
+    }
+    checkup_add_step(found, STEP_PLAIN, checkup_doctor_command(checkup, missing->id, checkup_client_url(missing)),
+                     "check whether node %s has a leader", missing->label.text);
     if (voters->without_name > 0) {
-        checkup_remark(found, "other voters are probably stopped; start them; if they are running, fix DNS or /etc/hosts "
-                              "here; until then, do not recover anything");
+        checkup_add_text(found, "other voters are probably stopped, so start them");
+        checkup_add_text(found, "if they are running, fix DNS or /etc/hosts here; until then, do not recover anything");
         return;
     }
-    checkup_remark(
-        found,
-        "if there is no leader there either, %sstart %zu more of the voters with their data; if that is lost for good: " MAJORITY_DOCS,
-        voters->without_way > 0 ? "look for a firewall or a route that cuts them off; otherwise " : "",
-        voters->majority - voters->here - voters->refusing);
+    if (voters->without_way > 0) {
+        checkup_add_text(found, "if its machine is up, look for a firewall or a route that cuts it off");
+        checkup_add_step(found, STEP_CONDITIONAL, checkup_command_for(checkup, missing->id, SERVICE_RESTART),
+                         "if node %s hangs", missing->label.text);
+    }
+    const size_t needed = voters->majority - voters->here - voters->refusing;
+    if (needed > stopped.count) {
+        checkup_add_text(found, "if no node has a leader, start %zu more of the voters with their data",
+                         needed - stopped.count);
+    }
+    checkup_add_step(found, STEP_GIVES_UP, CHECKUP_NO_COMMAND, "only if the voters' data is lost for good: " MAJORITY_DOCS);
+}
+
+bool checkup_is_lone_standby(const struct checkup *checkup) {
+    const struct checkup_node *self = checkup_find(checkup, checkup->self);
+    const struct checkup_voters voters = checkup_voters(checkup);
+    return self->member && !self->voter && !self->promote && voters.here + voters.refusing + voters.elsewhere == 0 &&
+           !checkup_has_remote_commands(checkup);
+}
+
+/* A standby cannot distinguish lost voters from a lost link, behind which they still accept writes. The last step has no
+ * command, because the old voters must first be kept from returning. */
+static void advise_standby(const struct checkup *checkup, struct checkup_finding *found) {
+    const struct checkup_node *voter = find_missing_voter(checkup);
+    checkup_say(found->problem, "node %s, a learner, reaches no voter; they may still serve without it",
+                checkup_label(checkup, checkup->self).text);
+    checkup_add_step(found, STEP_PLAIN, checkup_doctor_command(checkup, voter->id, checkup_client_url(voter)),
+                     "find out from another network whether the voters are really gone");
+    checkup_remark(found, "silence decides nothing: look at their machines, too");
+    checkup_add_text(found, "if they run, repair the link, and this node catches up by itself");
+    checkup_add_text(found, "if they are stopped, start them with their data");
+    checkup_add_text(found, "only if they are gone for good: " STANDBY_DOCS);
 }
 
 raft_node_id checkup_find_survivor(const struct checkup *checkup) {
@@ -76,38 +128,29 @@ static void warn_of_empty_cluster(const struct checkup *checkup, struct checkup_
 /* Returns false, and writes nothing, unless voters are stopped and all other missing ones have lost their data. */
 static bool advise_start_of_stopped_voters(const struct checkup *checkup, const struct checkup_voters *voters,
                                            struct checkup_finding *found) {
-    char names[CHECKUP_TEXT_SIZE / 4] = "";
-    raft_node_id ids[CHECKUP_NODES_MAX];
-    size_t stopped = 0;
-    for (size_t i = 0; i < checkup->count; i++) {
-        const struct checkup_node *node = &checkup->nodes[i];
-        if (node->voter && checkup_is_stopped(checkup, node)) {
-            text_append(names, sizeof names, "%snode %s", stopped > 0 ? ", " : "", node->label.text);
-            ids[stopped++] = node->id;
-        }
-    }
-    if (stopped == 0 || voters->here + voters->lost + stopped < voters->all) {
+    const struct stopped_voters stopped = list_stopped_voters(checkup);
+    if (stopped.count == 0 || voters->here + voters->lost + stopped.count < voters->all) {
         return false;
     }
     char words[CHECKUP_TEXT_SIZE];
     const size_t needed = voters->majority - voters->here;
-    if (needed >= stopped) {
-        checkup_say(words, "start %s", names);
+    if (needed >= stopped.count) {
+        checkup_say(words, "start %s", stopped.names);
     } else if (needed == 1) {
-        checkup_say(words, "start one of the stopped voters (%s)", names);
+        checkup_say(words, "start one of the stopped voters (%s)", stopped.names);
     } else {
-        checkup_say(words, "start at least %zu of the stopped voters (%s)", needed, names);
+        checkup_say(words, "start at least %zu of the stopped voters (%s)", needed, stopped.names);
     }
     checkup_say(found->problem, "too few voters are running, so nothing can be written");
     if (checkup_is_under_compose(checkup)) { /* If their volumes are lost, the next finding has the recovery. */
-        checkup_advise(found, checkup_start_command(checkup, ids, stopped));
+        checkup_advise(found, stopped.start);
         warn_of_empty_cluster(checkup, found);
         return true;
     }
     found->is_evident = true;
-    checkup_advise_step(checkup, found, words, checkup_start_command(checkup, ids, stopped));
+    checkup_advise_step(checkup, found, words, stopped.start);
     if (checkup->leaderless_ms >= CHECKUP_LOST_MS) {
-        checkup_add_step(found, STEP_CONDITIONAL,
+        checkup_add_step(found, STEP_CONDITIONAL | STEP_GIVES_UP,
                          checkup_command_for(checkup, checkup_find_survivor(checkup), SERVICE_RECOVER),
                          "only if their data is lost for good, stop all nodes, and recover the one with the newest log");
         checkup_remark(found, "first read " MAJORITY_DOCS);
@@ -207,6 +250,8 @@ static void check_leader(const struct checkup *checkup, struct checkup_findings 
         found->is_evident = true;
         checkup_advise_text(found, "fix the rejected tokens or certificates, as described below");
         checkup_add_step(found, STEP_PLAIN, CHECKUP_NO_COMMAND, "no node needs to be started");
+    } else if (checkup_is_lone_standby(checkup)) {
+        advise_standby(checkup, found);
     } else {
         advise_on_missing_voters(checkup, &voters, found);
     }
@@ -317,7 +362,8 @@ static void advise_odd_voters(const struct checkup *checkup, struct checkup_find
         return;
     }
     if (node != NULL && !node->answered && !checkup_may_be_lost(checkup, spare)) {
-        checkup_advise_text(found, "bring node %s back first; then add a voter, or remove one", node->label.text);
+        checkup_advise_text(found, "bring node %s back first", node->label.text);
+        checkup_add_text(found, "then add a voter, or remove one");
         return;
     }
     if (checkup->has_etcd_options) {

@@ -122,7 +122,7 @@ static void report_other_cluster(const struct checkup *checkup, const struct che
     } else if (checkup->leader != 0) {
         checkup_advise(found, checkup_command(checkup, found, SERVICE_REBUILD));
         checkup_add_condition(found, "if that data is old");
-        checkup_remark(found, "otherwise correct the host name or port of %s", node->url);
+        checkup_add_text(found, "otherwise correct the host name or port of %s", node->url);
     } else if (checkup->has_etcd_options && node->client_url[0] == '\0') {
         checkup_advise(found, checkup_format_command(SERVICE_TEMPLATE, "raftd doctor CLIENT-URL"));
         checkup_remark(found, "of the node at %s: is that cluster the one in use?", node->url);
@@ -249,9 +249,9 @@ static void report_silence(const struct checkup *checkup, size_t place, const st
     if (is_heard(checkup, node)) {
         checkup_say(found->problem, "node %s follows the leader, but does not respond at its URL", node->label.text);
         checkup_advise(found, checkup_doctor_command(checkup, checkup->self, checkup->client_url));
-        checkup_remark(
-            found, "again in a few seconds; if nothing changes, give node %s an --advertise address that the others reach",
-            node->label.text);
+        checkup_remark(found, "again in a few seconds");
+        checkup_add_text(found, "if nothing changes, give node %s an --advertise address that the others reach",
+                         node->label.text);
         advise_member_update(checkup, found);
         if (failure == PEERS_NO_NAME) {
             advise_lookup(checkup, node->url, checkup->nodes[view->caller].id, view->missed_by, found);
@@ -264,26 +264,28 @@ static void report_silence(const struct checkup *checkup, size_t place, const st
         checkup_say(found->problem, "node %s does not respond; it is probably stopped", node->label.text);
         found->is_evident = true;
         checkup_advise_there(checkup, found, SERVICE_STATUS);
-        checkup_remark(found, "start it; if its container is running, fix DNS or /etc/hosts on %s", view->missed_by);
+        checkup_remark(found, "start it");
+        checkup_add_text(found, "if its container is running, fix DNS or /etc/hosts on %s", view->missed_by);
         return;
     }
     if (failure == PEERS_NO_NAME) {
         checkup_say(found->problem, "node %s does not respond: %s cannot resolve its host name", node->label.text,
                     view->missed_by);
         advise_lookup(checkup, node->url, checkup->nodes[view->caller].id, view->missed_by, found);
-        checkup_remark(found, "if the machine is down, start it");
+        checkup_add_text(found, "if the machine is down, start it");
     } else if (failure == PEERS_NO_ROUTE) {
         checkup_say(found->problem, "node %s does not respond: %s cannot call it at %s", node->label.text, view->missed_by,
                     node->url);
         advise_call(checkup, node, view, found);
-        checkup_remark(found, "if the machine is down, start it");
+        checkup_add_text(found, "if the machine is down, start it");
         checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_RESTART), "if only raftd hangs");
     } else {
         found->is_evident = true;
         checkup_advise_there(checkup, found, SERVICE_STATUS);
         checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_RESTART),
                          "if it does not run, or hangs");
-        checkup_remark(found, "if it runs, check its listen address and the firewall");
+        checkup_add_step(found, STEP_IN_COMMENT, CHECKUP_NO_COMMAND,
+                         "if it runs, check its listen address and the firewall");
     }
     if (checkup->has_etcd_options) {
         checkup_add_step(found, STEP_CONDITIONAL, format_member_update(node->id), "if it has a new address");
@@ -401,7 +403,7 @@ static void report_move(const struct checkup *checkup, const struct checkup_node
                                                  "etcdctl --endpoints %s member update %" PRIx64 " --peer-urls %s",
                                                  endpoint, node->id, node->new_url));
     checkup_add_condition(found, "if it has moved");
-    checkup_remark(found, "otherwise restart it with the listed URL in --listen-peer-urls");
+    checkup_add_text(found, "otherwise restart it with the listed URL in --listen-peer-urls");
     if (url_is_downgrade(node->url, node->new_url)) {
         checkup_advise_text(found, "restart node %s with %s in --listen-peer-urls and --initial-advertise-peer-urls",
                             node->label.text, node->url);

@@ -164,8 +164,9 @@ static void check_timers(const struct checkup_node *node, struct checkup_finding
         struct checkup_finding *found = checkup_add(findings, &finding_timers_late, node->id);
         checkup_say(found->problem, "timers of the service are late");
         checkup_say(found->evidence, "the oldest fell due %" PRIu64 " s ago", node->timer_lateness_ms / 1000);
-        checkup_advise_text(found, "after an outage, wait until they catch up; otherwise repair those that fail, "
-                                   "correct the leader's clock, make their handlers faster, or schedule fewer");
+        checkup_advise_text(found, "after an outage, wait until they catch up");
+        checkup_add_text(found, "otherwise repair those that fail, "
+                                "correct the leader's clock, make their handlers faster, or schedule fewer");
     }
 }
 
@@ -183,11 +184,10 @@ static void check_shared_process(const struct checkup_node *node, struct checkup
 
 /* -- States that differ -- */
 
-/* Returns advice with its separator. The user's code cannot make the states of a service or a built-in state machine
- * differ. */
+/* The user's code cannot make the states of a service or a built-in state machine differ. */
 static const char *advise_on_cause(const struct checkup_node *node) {
     const bool is_built_in = machine_by_name(node->machine) != NULL || machine_is_shipped_library(node->machine);
-    return node->is_service || is_built_in ? COPIES_ADVICE "; " : DIVERGENCE_ADVICE "; ";
+    return node->is_service || is_built_in ? COPIES_ADVICE : DIVERGENCE_ADVICE;
 }
 
 static bool has_replayed_alike(const struct checkup_node *node, const struct checkup_node *other) {
@@ -215,14 +215,17 @@ static void check_divergence(const struct checkup_node *node, struct checkup_fin
         checkup_say(found->problem, "the state of node %s differs from the majority's; it serves no queries",
                     node->label.text);
         checkup_say(found->evidence, "it differs since index %" PRIu64 " or before", node->diverged_since);
-        checkup_advise_text(found, "wait: a snapshot repairs it; %s" MEMORY_ADVICE, advise_on_cause(node));
+        checkup_advise_text(found, "wait: a snapshot repairs it");
+        checkup_add_text(found, "%s", advise_on_cause(node));
+        checkup_add_text(found, MEMORY_ADVICE);
     } else if (node->repairs > 0) {
         struct checkup_finding *found = checkup_add(findings, &finding_repaired, node->id);
         checkup_say(found->problem, "the state of node %s differed from the majority's, and was repaired",
                     node->label.text);
         checkup_say(found->evidence, "repair %" PRIu64 " since it started; it differed since index %" PRIu64 " or before",
                     node->repairs, node->repaired_since);
-        checkup_advise_text(found, "%s" MEMORY_ADVICE "; a restart of the node clears this warning", advise_on_cause(node));
+        checkup_advise_text(found, "%s", advise_on_cause(node));
+        checkup_add_text(found, MEMORY_ADVICE "; a restart of the node clears this warning");
     }
 }
 
@@ -233,10 +236,9 @@ static void check_alarm(const struct checkup *checkup, const struct checkup_node
         checkup_say(found->evidence,
                     "the leader, node %s, reports this; state_hash in %s/v1/cluster shows which nodes agree",
                     node->label.text, checkup->client_url);
-        checkup_advise_text(found,
-                            "stop writing; %sthen choose a state "
-                            "(docs/troubleshooting.md, \"When a node's state differs\")",
-                            advise_on_cause(node));
+        checkup_advise_text(found, "stop writing");
+        checkup_add_text(found, "%s", advise_on_cause(node));
+        checkup_add_text(found, "then choose a state (docs/troubleshooting.md, \"When a node's state differs\")");
     }
 }
 
@@ -248,10 +250,13 @@ static void check_suspension(const struct checkup *checkup, const struct checkup
         checkup_say(found->evidence, "the state machine has changed, here or on the leader; this node runs %s",
                     node->machine_version[0] != '\0' ? node->machine_version : "code without a version");
         const struct checkup_voters voters = checkup_voters(checkup);
-        checkup_advise_text(found,
-                            "%s has crashed before the change, start it with its former version, which its log names; "
-                            "see docs/upgrade.md: \"If a node stays suspended\"",
-                            voters.here < voters.all ? "start all voters; if one" : "if a voter");
+        if (voters.here < voters.all) {
+            checkup_add_text(found, "start all voters");
+        }
+        checkup_add_text(found,
+                         "%s has crashed before the change, start it with its former version, which its log names; "
+                         "see docs/upgrade.md: \"If a node stays suspended\"",
+                         voters.here < voters.all ? "if one" : "if a voter");
     }
 }
 
@@ -318,7 +323,8 @@ static void check_ignored_checkpoint(const struct checkup *checkup, const struct
     }
     checkup_say(found->evidence, "on node %s, it has index %" PRIu64, node->label.text, node->checkpoint_ignored_at);
     checkup_advise(found, checkup_command(checkup, found, SERVICE_LOG));
-    checkup_remark(found, "the log shows why; if the data is wrong, act before the next snapshot: " CHOICE_DOCS);
+    checkup_remark(found, "the log shows why");
+    checkup_add_text(found, "if the data is wrong, act before the next snapshot: " CHOICE_DOCS);
 }
 
 static void check_replaced_results(const struct checkup_node *node, struct checkup_findings *findings) {

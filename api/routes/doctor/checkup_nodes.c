@@ -40,9 +40,9 @@ void checkup_removed(const struct checkup *checkup, const struct checkup_node *n
         checkup_add_step(found, STEP_PLAIN, checkup_command(checkup, found, SERVICE_REBUILD), "to add it back");
     } else {
         checkup_advise_there(checkup, found, SERVICE_DISABLE);
-        checkup_remark(found,
-                       "to add it back: start it with an empty data directory and --replace --join %s instead of --cluster",
-                       checkup_join_url(checkup, node->id));
+        checkup_add_text(
+            found, "to add it back: start it with an empty data directory and --replace --join %s instead of --cluster",
+            checkup_join_url(checkup, node->id));
     }
 }
 
@@ -113,10 +113,10 @@ static void report_missing_nodes(const struct checkup *checkup, const struct che
                             checkup_start_command(checkup, node->wait.ids, node->wait.count));
         return;
     }
-    checkup_advise_text(found,
-                        "start the empty ones with the same %s; if one has data, inspect that first: it "
-                        "may be newer; if one is gone for good, restart the others with %sa list without it",
-                        list, checkup->has_etcd_options ? "RAFTD_KEEP_INITIAL_CLUSTER=true and " : "");
+    checkup_advise_text(
+        found, "start the empty ones with the same %s; if one has data, inspect that first: it may be newer", list);
+    checkup_add_text(found, "if one is gone for good, restart the others with %sa list without it",
+                     checkup->has_etcd_options ? "RAFTD_KEEP_INITIAL_CLUSTER=true and " : "");
 }
 
 static void check_membership(const struct checkup *checkup, const struct checkup_node *node,
@@ -186,15 +186,15 @@ static void advise_after_backup(const struct checkup *checkup, const struct chec
     const char *next = has_lost_directory(node) ? "otherwise" : "then";
     checkup_remark(found, "%s", checkup_describe_undo(node));
     if (!checkup_is_replaceable(checkup, node)) {
-        checkup_remark(found,
-                       "%s bring back a majority of healthy voters before you empty this node, or restore that backup "
-                       "as a new cluster with %s",
-                       next, checkup_is_under_compose(checkup) ? "restore.sh" : "--restore FILE");
+        checkup_add_step(found, STEP_IN_COMMENT, CHECKUP_NO_COMMAND,
+                         "%s bring back a majority of healthy voters before you empty this node, or restore that backup "
+                         "as a new cluster with %s",
+                         next, checkup_is_under_compose(checkup) ? "restore.sh" : "--restore FILE");
     } else if (checkup_is_under_compose(checkup)) {
         checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_REBUILD), "%s", next);
     } else {
-        checkup_remark(found, "%s start it with an empty data directory and %s", next,
-                       checkup_name_flag(checkup, "replace").text);
+        checkup_add_step(found, STEP_IN_COMMENT, CHECKUP_NO_COMMAND, "%s start it with an empty data directory and %s",
+                         next, checkup_name_flag(checkup, "replace").text);
     }
 }
 
@@ -305,8 +305,8 @@ static void check_extended_quota(const struct checkup *checkup, struct checkup_f
                         "the state has %.1f MiB; node %s allows %.1f MiB instead of the default of %.1f MiB",
                         (double)node->state_bytes / mib, node->label.text, (double)node->state_max_bytes / mib,
                         (double)node->state_default_max_bytes / mib);
-            checkup_advise_text(found,
-                                "give each node more memory, delete data, or set --max-state-bytes; then restart it");
+            checkup_advise_text(found, "give each node more memory, delete data, or set --max-state-bytes");
+            checkup_add_text(found, "then restart it");
             return;
         }
     }
@@ -338,7 +338,8 @@ static void advise_log_search(const struct checkup *checkup, const char *option,
                               struct checkup_finding *found) {
     const struct service_command log = checkup_command(checkup, found, SERVICE_LOG);
     checkup_advise(found, checkup_format_command(log.form, "%s | grep %s", log.text, option));
-    checkup_remark(found, "its log lists clients without %s; then restart it without that option", credential);
+    checkup_remark(found, "its log lists clients without %s", credential);
+    checkup_add_text(found, "then restart it without that option");
 }
 
 static void check_tokens(const struct checkup *checkup, const struct checkup_node *node,
@@ -436,9 +437,9 @@ static void report_lost_entries(const struct checkup *checkup, const struct chec
     } else {
         checkup_advise_text(found,
                             "stop it, and bring its newest data directory back or start the others: %s needs "
-                            "a majority of the other voters; if that is lost for good: docs/troubleshooting.md, "
-                            "\"When a majority is lost\"",
+                            "a majority of the other voters",
                             checkup_name_flag(checkup, "replace").text);
+        checkup_add_text(found, "if that is lost for good: docs/troubleshooting.md, \"When a majority is lost\"");
     }
 }
 
@@ -457,9 +458,8 @@ static void report_contradiction(const struct checkup *checkup, const struct che
                             ? checkup_command(checkup, found, SERVICE_BACK_UP)
                             : checkup_format_command(SERVICE_TEMPLATE, "raftctl --endpoints %s snapshot save FILE",
                                                      checkup_client_url(node)));
-    checkup_remark(
-        found,
-        "save that of the other nodes, too; then choose a state: docs/troubleshooting.md, \"Older copies were put back\"");
+    checkup_remark(found, "save that of the other nodes, too");
+    checkup_add_text(found, "then choose a state: docs/troubleshooting.md, \"Older copies were put back\"");
 }
 
 /* Reports a member that is behind, and has made no progress in CHECKUP_APART_MS. Entries that were appended in that time do

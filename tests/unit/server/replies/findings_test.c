@@ -66,6 +66,41 @@ START_TEST(short_form_has_one_cause_and_its_cure) {
 }
 END_TEST
 
+static void assert_prints_steps(const char *code, const char *steps, enum findings_form wanted_form, const char *expected) {
+    char response[512];
+    snprintf(response, sizeof response,
+             "{\"healthy\":false,\"findings\":[{\"code\":\"%s\",\"problem\":\"p\",\"command\":\"line\",\"steps\":[%s]}]}",
+             code, steps);
+    form = wanted_form;
+    char *text = told(response);
+    form = FINDINGS_FULL;
+    ck_assert_msg(strstr(text, expected) != NULL, "%s", text);
+    free(text);
+}
+
+#define ONE_STEP    "{\"words\":\"a\",\"command\":\"b\",\"remark\":\"c\"}"
+#define THREE_STEPS ONE_STEP ",{\"command\":\"d\"},{\"words\":\"e\\u001b\"}"
+
+START_TEST(terminal_gets_numbered_steps_with_each_command_on_its_own_line) {
+    assert_prints_steps("refused", THREE_STEPS, FINDINGS_SHORT,
+                        "p\n"
+                        "         1. a:\n"
+                        "              b\n"
+                        "              # c\n"
+                        "         2. d\n"
+                        "         3. e \n(");
+    assert_prints_steps("refused", ONE_STEP, FINDINGS_SHORT, "p\n         a:\n           b\n           # c\n(");
+    assert_prints_steps("refused", THREE_STEPS, FINDINGS_EVIDENCE, "do:       1. a:\n                        b\n");
+}
+END_TEST
+
+START_TEST(pipe_gets_one_line_except_for_the_steps_of_an_outage) {
+    assert_prints_steps("refused", THREE_STEPS, FINDINGS_FULL, "do:       line\n");
+    assert_prints_steps("no_leader", ONE_STEP, FINDINGS_FULL, "do:       line\n");
+    assert_prints_steps("no_leader", THREE_STEPS, FINDINGS_FULL, "\n                   2. d\n");
+}
+END_TEST
+
 START_TEST(health_is_told) {
     char *text = told(" {\"findings\":[],\"healthy\":true} ");
     ck_assert_str_eq(text, "nothing wrong was found\n");
@@ -111,6 +146,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_finding_has_its_evidence_and_what_to_do);
     tcase_add_test(tcase, a_lost_majority_is_printed_as_one_problem);
     tcase_add_test(tcase, short_form_has_one_cause_and_its_cure);
+    tcase_add_test(tcase, terminal_gets_numbered_steps_with_each_command_on_its_own_line);
+    tcase_add_test(tcase, pipe_gets_one_line_except_for_the_steps_of_an_outage);
     tcase_add_test(tcase, health_is_told);
     tcase_add_test(tcase, a_terminal_gets_no_control_characters);
     tcase_add_test(tcase, it_can_be_judged_without_a_word);

@@ -123,7 +123,7 @@ START_TEST(what_is_wrong_is_told_and_the_exit_code_says_so) {
     ck_assert_int_eq(told.code, DOCTOR_ILL);
     ck_assert_str_eq(told.out, "PROBLEM  it is [2J down\n         evidence: no answer\n         do:       start it\n");
     ck_assert_str_eq(told.errors, "");
-    ck_assert_int_eq(strncmp(server.request, "GET /v1/doctor ", 15), 0);
+    ck_assert_int_eq(strncmp(server.request, "GET /v1/doctor?steps=true ", 26), 0);
     ck_assert_ptr_null(strstr(server.request, "Authorization"));
     ask(&request, "200 OK", well, &server, &told);
     ck_assert_int_eq(told.code, DOCTOR_WELL);

@@ -48,6 +48,66 @@ START_TEST(stopped_voters_are_no_choice_if_the_majority_needs_all) {
 }
 END_TEST
 
+START_TEST(dead_voter_is_started_before_a_frozen_one_is_examined) {
+    nobody_leads(2);
+    not_answered(2, "connection refused", PEERS_REFUSED);
+    not_answered(3, "timed out", PEERS_NO_ROUTE);
+    const struct checkup_finding *found = find_under(SERVICE_SYSTEMD, "no_leader");
+    ck_assert_uint_eq(found->step_count, 5);
+    ck_assert_str_eq(found->steps[0].words, "start node 2");
+    ck_assert_str_eq(found->steps[0].command.text, "systemctl start raftd");
+    ck_assert_str_eq(found->steps[1].command.text, "raftd doctor http://node3.test:8001");
+    says(found->steps[2].words, "firewall");
+    ck_assert_str_eq(found->steps[3].words, "if node 3 hangs");
+    ck_assert_str_eq(found->steps[3].command.text, "systemctl restart raftd");
+    says(found->steps[4].words, "When a majority is lost");
+}
+END_TEST
+
+/* Node 1 is a permanent learner, and has had no leader for a long time. Both voters are silent. */
+static void given_a_lone_learner(enum peers_failure failure) {
+    nobody_leads(2);
+    checkup->nodes[0].voter = false;
+    strcpy(checkup->nodes[0].role, "learner");
+    checkup->leaderless_ms = CHECKUP_LOST_MS;
+    not_answered(2, "no response", failure);
+    not_answered(3, "no response", failure);
+}
+
+static void assert_names_the_failover_last(const struct checkup_finding *found) {
+    says(found->steps[0].words, "whether the voters are really gone");
+    says(found->steps[0].remark, "silence decides nothing");
+    ck_assert_str_eq(found->steps[found->step_count - 1].words,
+                     "only if they are gone for good: docs/standby.md, \"Fail over to the standby\"");
+    assert_lacks(found->command, "recover");
+}
+
+START_TEST(learner_without_voters_names_the_failover_to_the_standby) {
+    static const enum peers_failure failures[] = {PEERS_REFUSED, PEERS_NO_ROUTE, PEERS_NO_NAME};
+    for (size_t i = 0; i < sizeof failures / sizeof *failures; i++) {
+        given_a_lone_learner(failures[i]);
+        assert_names_the_failover_last(find_under(SERVICE_SYSTEMD, "no_leader"));
+        assert_names_the_failover_last(find_with_bundle("no_leader"));
+    }
+}
+END_TEST
+
+START_TEST(learner_is_no_standby_while_it_joins_or_a_voter_runs) {
+    given_a_lone_learner(PEERS_NO_ROUTE);
+    assert_lacks(find_under(SERVICE_COMPOSE, "no_leader")->command, "standby");
+    checkup->nodes[0].promote = true;
+    assert_lacks(find_under(SERVICE_SYSTEMD, "no_leader")->command, "standby");
+
+    given_a_lone_learner(PEERS_NO_ROUTE);
+    checkup->nodes[1].answered = true;
+    assert_lacks(find_under(SERVICE_SYSTEMD, "no_leader")->command, "standby");
+
+    given_a_lone_learner(PEERS_NO_ROUTE);
+    checkup->reach[0][1] = CHECKUP_TOKEN_REFUSED;
+    assert_lacks(find_under(SERVICE_SYSTEMD, "no_leader")->command, "standby");
+}
+END_TEST
+
 START_TEST(container_without_a_host_name_is_probably_stopped) {
     silence_node_2(PEERS_NO_NAME);
     lose_contact(2);
@@ -311,6 +371,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, local_command_names_the_machine_to_run_it_on);
     tcase_add_test(tcase, flags_stay_flags_beside_etcds_options);
     tcase_add_test(tcase, stopped_voters_are_no_choice_if_the_majority_needs_all);
+    tcase_add_test(tcase, dead_voter_is_started_before_a_frozen_one_is_examined);
+    tcase_add_test(tcase, learner_without_voters_names_the_failover_to_the_standby);
+    tcase_add_test(tcase, learner_is_no_standby_while_it_joins_or_a_voter_runs);
     tcase_add_test(tcase, container_without_a_host_name_is_probably_stopped);
     tcase_add_test(tcase, removed_node_reports_whether_a_member_responds);
     tcase_add_test(tcase, advice_for_a_lost_file_undoes_its_likely_cause);

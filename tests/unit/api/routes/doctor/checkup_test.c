@@ -34,6 +34,13 @@ static void assert_runs_under_compose(const struct checkup_finding *finding) {
     "(cat|curl|df|docker|etcdctl|helm|iostat|journalctl|kubectl|mv|ping|ps|raftctl|systemctl|time|timedatectl) "           \
     "|raftd (--|doctor|recover)|raftd-(bundle|node)|server/package/|RAFTD_REPLACE=true docker"
 
+/* Each branch is a step of its own, except a precaution that comes first. */
+static void assert_has_no_branch(const char *text) {
+    if (strstr(text, " first") == NULL) {
+        assert_lacks(text, "; (if|only if|otherwise|then) ");
+    }
+}
+
 /* The page shows a step as it is, so no command may hide in its words, and its form must be true. */
 static void assert_separates_words_and_commands(const struct checkup_finding *finding) {
     ck_assert_uint_gt(finding->step_count, 0);
@@ -42,6 +49,10 @@ static void assert_separates_words_and_commands(const struct checkup_finding *fi
         assert_lacks(step->words, "(^|: |; )(" PROGRAM ")| # ");
         assert_lacks(step->remark, "(^|: |; )(" PROGRAM ")| # ");
         assert_lacks(command, " # ");
+        if (!matches(finding->code, "^token_")) { /* Their remedies are also lines of the log. */
+            assert_has_no_branch(step->words);
+            assert_has_no_branch(step->remark);
+        }
         const bool has_placeholder =
             matches(command, "[ =-](CHART|CONTAINER|DIR|FILE|HOST|NAME|POD|UNIT|URL|\\.\\.\\.)([ .;]|$)");
         const enum service_form form = !matches(command, "^(" PROGRAM ")") ? SERVICE_WORDS
@@ -136,9 +147,12 @@ static void judge(void) {
     for (size_t i = 0; i < findings->count; i++) {
         const struct checkup_finding *finding = &findings->list[i];
         assert_reads_at_a_glance(finding);
-        /* Only the cure of a problem may need a second step, for the case that the first one fails. */
-        ck_assert_msg(strlen(finding->command) <= (finding->severity == CHECKUP_PROBLEM ? 300 : 270), "too long: %s",
-                      finding->command);
+        /* Only the cure of a problem may need a second step, for the case that the first one fails. An outage is always
+         * printed as a list. */
+        const size_t limit = strcmp(finding->code, "no_leader") == 0 ? 400
+                             : finding->severity == CHECKUP_PROBLEM  ? 300
+                                                                     : 270;
+        ck_assert_msg(strlen(finding->command) <= limit, "too long: %s", finding->command);
     }
 }
 
@@ -255,7 +269,7 @@ START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
     ck_assert_str_eq(findings->list[0].code, "no_leader");
     says(findings->list[0].evidence, "1 of 3 voters respond");
     says(findings->list[0].problem, "perhaps it is cut off");
-    ck_assert_ptr_eq(strstr(findings->list[0].command, "raftd doctor http://node2.test:8001 "), findings->list[0].command);
+    ck_assert_str_eq(findings->list[0].steps[0].command.text, "raftd doctor http://node2.test:8001");
     says(findings->list[0].command, "start 1 more");
     ck_assert_str_eq(findings->list[1].code, "member_silent");
     ck_assert_str_eq(findings->list[2].code, "member_silent");
@@ -278,7 +292,7 @@ START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
     strcpy(checkup->nodes[1].why, "name not resolved");
     checkup->nodes[1].failure = PEERS_NO_NAME;
     judge();
-    says(findings->list[0].command, "raftd doctor http://client2.test:2379 ");
+    says(findings->list[0].command, "raftd doctor http://client2.test:2379;");
     ck_assert_str_eq(checkup_join_url(checkup, 1), "http://node2.test:8001");
     end();
 }
@@ -569,11 +583,11 @@ START_TEST(who_is_not_found_or_not_reached_may_run) {
     strcpy(checkup->nodes[1].why, "timed out");
     checkup->nodes[1].failure = PEERS_NO_ROUTE;
     judge();
-    says(findings->list[0].command, "a firewall or a route that cuts them off; otherwise start 1 more");
+    says(findings->list[0].command, "a firewall or a route that cuts it off");
     strcpy(checkup->nodes[2].why, "name not resolved");
     checkup->nodes[2].failure = PEERS_NO_NAME;
     judge();
-    says(findings->list[0].command, "# other voters are probably stopped; start them");
+    says(findings->list[0].command, "other voters are probably stopped, so start them");
     says(findings->list[0].command, "if they are running, fix DNS or /etc/hosts");
     says(findings->list[0].command, "do not recover anything");
     end();
@@ -1669,8 +1683,9 @@ START_TEST(bundle_recovers_the_newest_log_only_when_the_majority_may_be_lost) {
     nobody_leads(2);
     assert_lacks(advise_with_bundle("no_leader"), "raftd-node");
     checkup->leaderless_ms = CHECKUP_LOST_MS;
-    says(advise_with_bundle("no_leader"), "lost for good, on the machine of node 1: raftd-node recover;");
-    assert_begins(advise_with_bundle("no_leader"), "raftd doctor ");
+    says(advise_with_bundle("no_leader"), "lost for good, on the machine of node 1: raftd-node recover   # ");
+    assert_begins(advise_with_bundle("no_leader"), "check whether node 2 has a leader: raftd doctor ");
+    assert_lacks(advise_with_bundle("no_leader"), "troubleshooting");
 
     given_a_healthy_cluster();
     checkup->leader = 0;
