@@ -12,6 +12,7 @@ import { summarizeService } from "./operations.js";
 import { makeCommand, makeTag } from "./parts.js";
 import { may, principal } from "./principal.js";
 import { getJson, hasToken } from "./token.js";
+import { describeWorst } from "./verdict.js";
 
 const soonestMs = 1000;
 const changedMs = 3000;
@@ -58,7 +59,7 @@ export class DoctorPanel {
         Object.assign(this, { seen, leader, causes: this.findings && groupFindings(this.findings, clients) });
         this.isRejecting = isRejecting && !isHint(clients, this.causes);
         const isAlarm = this.isRejecting || ["warn", "bad"].includes(verdict.tone);
-        this.show(this.causes ?? [], isAlarm);
+        this.show(this.causes ?? [], isAlarm, isAlarm && this.findings === null ? describeWorst(cluster, verdict) : "");
         element("doctor-folder").hidden = !own?.compose || !element("findings").querySelector(".cause[open] .curl, .cause:not([open]) + .cure .curl");
         // The doctor and the stream may disagree for a moment about the clients.
         const isBehind = this.load !== this.askedLoad || Boolean(clients?.amount) !== this.findings?.some(({ code }) => code === "clients_failing");
@@ -91,13 +92,17 @@ export class DoctorPanel {
     }
 
     // Hints stay out of sight until the user opens them, except a failing operation, which may explain an alarm.
-    show(causes, isAlarm) {
+    // worst: the page's own knowledge, for the seconds in which the doctor waits for a frozen node.
+    show(causes, isAlarm, worst = "") {
         const serious = causes.filter(({ id, severity }) => severity !== "hint" || (isAlarm && id === "operation_fails"));
         const shown = this.hints.getAttribute("aria-expanded") === "true" ? causes : serious;
-        const nothing = this.isBarred ? "Advice needs a login that is not limited." : this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
+        const nothing = this.isBarred ? "Advice needs a login that is not limited." : this.findings ? "No cause found yet. Still checking." : "Looking for the cause …";
         const fill = (row, cause) => fillCause(row, cause, showsCure(cause, shown[0]));
         if (shown.length > 0) updateChildren(element("findings"), shown, ({ id }) => this.makeCause(id), fill);
-        else updateChildren(element("findings"), [{ id: "" }], () => make("p"), (line) => setText(line, nothing));
+        else updateChildren(element("findings"), [{ id: "" }], () => make("p", {}, make("strong"), make("span")), ({ children: [known, rest] }) => {
+            setText(known, worst && `${formatSentence(worst)}. `);
+            setText(rest, nothing);
+        });
         updateChildren(element("finding-links"), serious.slice(0, linksShown + 1), () => make("li", {}, make("a")), (item, cause, at) => {
             setAttribute(item, "data-tone", tones[cause.severity]);
             setAttribute(item.firstChild, "href", `#/advice/${nameFinding(cause.findings[0])}`);
@@ -157,8 +162,8 @@ function fillCause({ children: [details, cure] }, { id, severity, title, isRemed
     setUnselected(summary.lastChild.firstChild, formatSentence(title));
     setText(summary.lastChild.children[1], check);
     setText(summary.lastChild.lastChild, check && step.command);
-    // A command with a condition is not the cure by itself, so its alternatives are shown with it.
-    const first = step.conditional ? steps : [step];
+    // A command with a condition is not the cure by itself, so its alternatives are shown with it. An outage shows all its steps.
+    const first = step.conditional || id === "no_leader" ? steps : [step];
     const hasCure = severity === "problem" || (severity === "warning" && step.runnable);
     fillSteps(cure, isCureShown && hasCure && !isRemedy ? first : []);
     updateChildren(body, findings, makeFinding, ({ children: [heading, advice, { lastChild: evidence }] }, finding, at) => {

@@ -38,6 +38,14 @@ export function isStopped({ nodes, leader }) {
     return leader === 0 && configuration !== null && countSpare(configuration, nodes.filter(canVote).map(({ id }) => id)) < 0;
 }
 
+// Returns the worst that the page knows without the doctor, as a sentence without its full stop.
+export function describeWorst({ nodes }, verdict) {
+    if (verdict.state !== "majority-lost") return conclude(verdict, null).headline;
+    const voters = listsOf(newestConfiguration(nodes)).flat();
+    const absent = nodes.filter((node) => voters.includes(node.id) && !canVote(node));
+    return absent.length > 0 ? `${describeAbsence(absent)}, so nothing can be written here` : verdict.headline;
+}
+
 // Adds the clients, the operations and the doctor to the verdict on the nodes. causes is null until the doctor responds.
 // isBarred: the token may not run the doctor. since: the duration of an outage, as "40 s".
 export function conclude(verdict, causes, isBarred = false, since = "") {

@@ -130,6 +130,14 @@ class Findings(AdviceCase):
                 self.assert_fits_and_is_accessible()
         self.keep_picture("finding-conditional")
 
+    def test_an_outage_shows_all_its_steps_with_numbers(self) -> None:
+        steps = [make_step("systemctl start raftd", "start node 2"), {"words": "if its machine is up, look for a firewall"}]
+        self.open_with([make_problem(steps, "no_leader", node=None)])
+        self.assertIn("look for a firewall", self.browser.run(VISIBLE_TEXT, ".cure"))
+        markers = "return [...document.querySelectorAll('.cure .step > :first-child')].map((one) => getComputedStyle(one, '::before').content)"
+        self.assertEqual(['counter(step) "."'] * 2, self.browser.run(markers))
+        self.assert_fits_and_is_accessible()
+
     def test_the_first_command_is_one_for_the_worst_finding(self):
         start = make_step("use the same options and data directory as before", "start node 2", runnable=False)
         stopped = {**make_problem([start], "no_leader", node=None), "evident": True}

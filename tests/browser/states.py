@@ -164,6 +164,17 @@ class DesignedStates(PageCase):
         self.stand_in.doctor_gate.set()
         wait_for(lambda: len(self.findings()) == 3, PATIENCE, "what is wrong with both")
 
+    def test_the_worst_is_shown_before_the_doctor_responds(self) -> None:
+        self.stand_in.doctor_gate.clear()
+        self.stand_in.state = "majority-lost"
+        self.open_page(place="#/")
+        self.wait_for_words("#findings", "Nodes 2 and 3 are unreachable, so nothing can be written here. Looking for the cause")
+        self.stand_in.state = "unreachable"
+        self.wait_for_words("#findings", "is unreachable. Looking for the cause")
+        self.stand_in.doctor_gate.set()
+        self.wait_for_advice()
+        self.assertNotIn("Looking for the cause", self.browser.text("#findings"))
+
     def test_on_a_view_of_1024_px_the_values_of_each_node_are_below_their_heads(self):
         self.stand_in.state = "extremes"
         self.open_page(width=1024, place="#/")
