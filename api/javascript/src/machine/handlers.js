@@ -33,6 +33,8 @@ export function makeHandlers() {
 export class Handlers {
   /** @type {Handlers | undefined} The handlers of the other kind. */
   other;
+  /** @type {Map<string, string>} For an unknown op, the likely misunderstanding. */
+  hints = new Map();
   #kind;
   #plural;
   #path;
@@ -128,7 +130,8 @@ export class Handlers {
     if (other && other.#byOp.get(op)?.isPrivate === false) {
       return `${quoteName(op)} is a ${other.#kind}: ${isTimer ? "a timer runs a command" : `send it to ${other.#path}`}`;
     }
-    return `unknown ${this.#kind} ${quoteName(op)}; ${this.#describeOps()}`;
+    const hint = this.hints.has(op) && !isTimer ? `${this.hints.get(op)}; ` : "";
+    return `unknown ${this.#kind} ${quoteName(op)}; ${hint}${this.#describeOps()}`;
   }
 
   #describeOps() {

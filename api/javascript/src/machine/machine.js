@@ -14,6 +14,9 @@ import { ServiceSandbox } from "./service-sandbox.js";
 import { hashSources, isCalledFromMainFile, tryHashSources } from "./sources.js";
 import { exchangeMessages, listenForMessages, redirectOutput, serveMessages, writeLog } from "./stdio.js";
 
+/** The commands of `hashmap` that the clients and raftctl send. */
+const KEY_COMMANDS = ["add", "delete", "put", "set", "touch", "txn"];
+
 export class Machine {
   #name;
   #version;
@@ -61,6 +64,7 @@ export class Service {
   constructor(name, options) {
     this.#name = checkLabel("name of a service", name, 55);
     this.#queryProcess = parseServiceOptions(options).queryProcess;
+    for (const op of KEY_COMMANDS) this.#handlers.commands.hints.set(op, "a service has no locks or writable keys");
     addCryptoGlobal();
   }
 

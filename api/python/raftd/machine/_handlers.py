@@ -105,6 +105,7 @@ class Handlers:
         self.by_op: dict[str, Handler] = {}
         self.private_by_op: dict[str, Handler] = {}  # Only timers run these.
         self.other: Handlers | None = None  # The handlers of the other kind.
+        self.hints: dict[str, str] = {}  # For an unknown op, the likely misunderstanding.
         self.kind = kind
         self._plural = plural
         self._path = path
@@ -152,4 +153,6 @@ class Handlers:
             cure = "a timer runs a command" if is_timer else f"send it to {self.other._path}"
             return f"{encode(op)} is a {self.other.kind}: {cure}"
         problem = f"unknown {self.kind} {encode(op[:64])}" if isinstance(op, str) else f'a {self.kind} must be an object with "op"'
+        if isinstance(op, str) and op in self.hints and not is_timer:
+            problem += f"; {self.hints[op]}"
         return f"{problem}; the {self._plural} are: {', '.join(sorted(self.by_op))}"

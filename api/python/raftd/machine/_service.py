@@ -11,6 +11,7 @@ from ._service_sandbox import ServiceSandbox
 from ._sources import Sources
 
 MAX_NAME_LENGTH = 55
+_KEY_COMMANDS = ("add", "delete", "put", "set", "touch", "txn")  # The commands of `hashmap` that the clients and raftctl send.
 
 
 class Service(Program):
@@ -22,6 +23,7 @@ class Service(Program):
         if not isinstance(query_process, bool):
             raise TypeError(f"query_process must be a bool, not {type(query_process).__name__}")
         self._query_process = query_process
+        self._commands.hints = dict.fromkeys(_KEY_COMMANDS, "a service has no locks or writable keys")
 
     def private_command(self, function: Function) -> Function:
         """Registers a command that only a timer can run; see `State.schedule`. Clients do not know it."""
