@@ -292,32 +292,39 @@ groups:
           description: "Correct the error that its log names. Until then the node keeps its old tokens, and may fail to start again."
 
       # The next three rules look back 3 minutes, because a new leader has these metrics only from its second scrape on.
+      # Once it reports 0, the last value of the previous leader no longer counts.
       # Fires if a member has had other tokens than the rest for 10 minutes. Without a bundle, the difference counts as intended unless Prometheus has a record, at most 30 days old, of all members with the same tokens.
       - alert: RaftdTokensDiffer
         expr: |
-          max by (job, member) (last_over_time(raftd_member_tokens_differ{job="raftd", host!=""}[3m])) == 1
-            or max by (job, member) (last_over_time(raftd_member_tokens_differ{job="raftd"}[3m])) == 1
-              and on (job) max by (job) (max_over_time(raftd_tokens_agree{job="raftd"}[30d])) == 1
+          (
+            max by (job, member) (last_over_time(raftd_member_tokens_differ{job="raftd", bundle_host!=""}[3m])) == 1
+              or max by (job, member) (last_over_time(raftd_member_tokens_differ{job="raftd"}[3m])) == 1
+                and on (job) max by (job) (max_over_time(raftd_tokens_agree{job="raftd"}[30d])) == 1
+          ) unless on (job, member) raftd_member_tokens_differ{job="raftd"} == 0
         for: 10m
         labels: {severity: warning}
         annotations:
           findings: tokens_differ
           summary: "Node {{ $labels.member }} has other tokens than the rest, so some nodes may accept a revoked one"
-          description: "Find out which token file is current, and give it to all nodes. With bundles, run raftd-bundle, and raftd-node install on each machine. A node logs why it cannot load its file."
+          description: "Find out which token file is current, and give it to all nodes. With bundles, run raftd-bundle, and raftd-node install on each machine. A node logs why it cannot load its file. If the difference is intended, silence this alert for 30 days."
 
       # Fires if a member has had an older bundle than another for 10 minutes.
       - alert: RaftdBundleOutdated
-        expr: max by (job, member, host) (last_over_time(raftd_member_bundle_outdated{job="raftd"}[3m])) == 1
+        expr: |
+          max by (job, member, bundle_host) (last_over_time(raftd_member_bundle_outdated{job="raftd"}[3m])) == 1
+            unless on (job, member) raftd_member_bundle_outdated{job="raftd"} == 0
         for: 10m
         labels: {severity: warning}
         annotations:
           findings: bundle_outdated
-          summary: "Node {{ $labels.member }} on {{ $labels.host }} has missed a bundle, so a revoked token may still work"
-          description: "In the folder of secrets, run: `ssh {{ $labels.host }} sudo raftd-node install - <{{ reReplaceAll \":\" \"-\" $labels.host }}.bundle`"
+          summary: "Node {{ $labels.member }} on {{ $labels.bundle_host }} has missed a bundle, so a revoked token may still work"
+          description: "In the folder of secrets, run: `ssh {{ $labels.bundle_host }} sudo raftd-node install - <{{ reReplaceAll \":\" \"-\" $labels.bundle_host }}.bundle`"
 
       # Fires if the newest bundle has omitted the machine of a member for 10 minutes.
       - alert: RaftdNotInBundle
-        expr: max by (job, member, host) (last_over_time(raftd_member_not_in_bundle{job="raftd"}[3m])) == 1
+        expr: |
+          max by (job, member, bundle_host) (last_over_time(raftd_member_not_in_bundle{job="raftd"}[3m])) == 1
+            unless on (job, member) raftd_member_not_in_bundle{job="raftd"} == 0
         for: 10m
         labels: {severity: warning}
         annotations:

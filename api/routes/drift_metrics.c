@@ -80,11 +80,12 @@ static void start_survey(struct drift_metrics *metrics) {
     }
 }
 
+/* The label is not named `host`, because Prometheus would overwrite it with a label of that name on the target. */
 static void write_members(const struct drift_metrics *metrics, enum drift_kind kind, struct exposition *text) {
     for (size_t i = 0; i < metrics->count; i++) {
         const struct member_result *result = &metrics->results[i];
         char labels[EXPOSITION_LABELS_SIZE];
-        snprintf(labels, sizeof labels, "member=\"%" PRIu64 "\",host=\"%s\"", result->id, result->host);
+        snprintf(labels, sizeof labels, "member=\"%" PRIu64 "\",bundle_host=\"%s\"", result->id, result->host);
         exposition_number(text, labels, result->kind == kind ? 1 : 0);
     }
 }
@@ -93,15 +94,15 @@ static void write_results(const struct drift_metrics *metrics, struct exposition
     /* Only with tokens. Like `raftd_member_*`, it is as of the previous scrape. */
     exposition_gauge(text, "raftd_tokens_agree", "On the leader: 1 if every member has reported the same tokens.",
                      metrics->do_tokens_agree ? 1 : 0);
-    /* Labels: member, host. */
+    /* Labels: member, bundle_host. */
     exposition_begin(text, "raftd_member_tokens_differ", "gauge",
                      "On the leader: 1 for a member whose tokens differ from the others', unless its bundle explains it.");
     write_members(metrics, DRIFT_TOKENS, text);
-    /* Labels: member, host. */
+    /* Labels: member, bundle_host. */
     exposition_begin(text, "raftd_member_bundle_outdated", "gauge",
                      "On the leader: 1 for a member whose bundle is older than another's.");
     write_members(metrics, DRIFT_BUNDLE_OUTDATED, text);
-    /* Labels: member, host. */
+    /* Labels: member, bundle_host. */
     exposition_begin(text, "raftd_member_not_in_bundle", "gauge",
                      "On the leader: 1 for a member whose machine the newest bundle omits.");
     write_members(metrics, DRIFT_NOT_IN_BUNDLE, text);

@@ -58,7 +58,7 @@ class Tokens(DriftTest):
             found = wait_for(lambda: diagnose(node).get(("tokens_differ", 2)), "the doctor names node 2")
             self.assertEqual(found["severity"], "hint")
             self.assertRegex(found["evidence"], r"loaded 3 tokens.*node 1 2;.*may still be in progress")
-        self.expect_metrics(cluster, 'member_tokens_differ{member="2",host=""}')
+        self.expect_metrics(cluster, 'member_tokens_differ{member="2",bundle_host=""}')
         doctor = subprocess.run([RAFTCTL, "--endpoints", f"http://127.0.0.1:{first.port}", "doctor"], text=True,
                                 capture_output=True, env={**os.environ, "RAFTCTL_TOKEN": ADMIN}, timeout=60)
         self.assertIn("node 2 has other tokens than node 1", doctor.stdout)
@@ -82,7 +82,7 @@ class Tokens(DriftTest):
         cluster = self.create_cluster(extra=["--tokens-optional"])
         put_tokens(cluster.nodes[2].token_file, AFTER_REVOCATION)
         cluster.start()
-        self.expect_metrics(cluster, 'member_tokens_differ{member="3",host=""}')
+        self.expect_metrics(cluster, 'member_tokens_differ{member="3",bundle_host=""}')
         digests = {read_digest(node) for node in cluster.nodes}
         self.assertEqual(len(digests), 2)
         leader = cluster.leader()
@@ -123,12 +123,12 @@ class Bundles(DriftTest):
         found = expect_finding("bundle_outdated", 2)
         self.assertEqual(found["severity"], "warning")
         self.assertIn("ssh db2 sudo raftd-node install - <db2.bundle", found["command"])
-        self.expect_metrics(cluster, "tokens_agree", 'member_bundle_outdated{member="2",host="db2"}')
+        self.expect_metrics(cluster, "tokens_agree", 'member_bundle_outdated{member="2",bundle_host="db2"}')
 
         for machine in (first, second):
             machine.install_bundle(serial=102, ids=(1, 2))
         self.assertIn("node 3 on db3 votes", expect_finding("not_in_bundle", 3)["problem"])
-        self.expect_metrics(cluster, "tokens_agree", 'member_not_in_bundle{member="3",host="db3"}')
+        self.expect_metrics(cluster, "tokens_agree", 'member_not_in_bundle{member="3",bundle_host="db3"}')
 
 
 if __name__ == "__main__":

@@ -188,7 +188,7 @@ static bool has_metric(struct harness *harness, const char *text) {
 }
 
 static bool reports_other_tokens(void *harness) {
-    return has_metric(harness, "raftd_member_tokens_differ{member=\"2\",host=\"\"} 1");
+    return has_metric(harness, "raftd_member_tokens_differ{member=\"2\",bundle_host=\"\"} 1");
 }
 
 START_TEST(tokens_of_the_members_that_respond_are_compared) {
