@@ -29,13 +29,15 @@ type window struct {
 	places list.List // of *place, oldest first
 }
 
-// A place belongs to one write, which keeps it between its attempts. A nil
-// place is that of any other request: it never waits, and records nothing.
+// A place belongs to one write, which keeps it between its attempts. After a
+// quick failure, which the link has not caused, the write gives it up, so that
+// its retries hold up no other. A nil place is that of any other request: it
+// never waits, and records nothing.
 type place struct {
 	window  *window
 	size    float64
-	element *list.Element
-	waiting semaphore // full while the write waits, and otherwise nil; guarded by window.mu
+	element *list.Element // nil while the place is given up; guarded by window.mu
+	waiting semaphore     // full while the write waits, and otherwise nil; guarded by window.mu
 }
 
 func newWindow() *window {
@@ -47,17 +49,32 @@ func (w *window) join(size int) *place {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := &place{window: w, size: float64(size)}
-	p.element = w.places.PushBack(p)
-	w.demand += p.size
+	w.add(p)
 	return p
+}
+
+// add appends a place, unless the window has it. The caller holds w.mu.
+func (w *window) add(p *place) {
+	if p.element == nil {
+		p.element = w.places.PushBack(p)
+		w.demand += p.size
+	}
+}
+
+// remove drops a place, if the window has it. The caller holds w.mu.
+func (w *window) remove(p *place) {
+	if p.element != nil {
+		w.places.Remove(p.element)
+		w.demand -= p.size
+		p.element = nil
+	}
 }
 
 func (p *place) leave() {
 	w := p.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.places.Remove(p.element)
-	w.demand -= p.size
+	w.remove(p)
 	w.wakeAdmitted()
 }
 
@@ -71,6 +88,7 @@ func (p *place) await(s scope, d time.Duration) bool {
 	waiting <- struct{}{}
 	p.window.mu.Lock()
 	p.waiting = waiting
+	p.window.add(p)
 	p.window.wakeAdmitted()
 	p.window.mu.Unlock()
 	return s.acquire(waiting, d)
@@ -87,10 +105,10 @@ func (p *place) recordAttempt(duration time.Duration, succeeded bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
+	case !succeeded && duration < targetDuration:
+		w.remove(p)
 	case !succeeded:
-		if duration >= targetDuration {
-			w.limit = math.Max(math.Min(w.limit, w.demand)-p.size, 0)
-		}
+		w.limit = math.Max(math.Min(w.limit, w.demand)-p.size, 0)
 	case w.limit < initialLimit:
 		w.limit += math.Max(p.change(duration, 2*targetDuration), 0)
 	case duration >= targetDuration || w.demand > w.limit:

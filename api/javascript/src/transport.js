@@ -182,7 +182,7 @@ export class Transport {
         for (const url of suspects) this.monitor.abortStreams(url);
         return success;
       } catch (thrown) {
-        if (place) this.#window.adjustLimit(place.size, durationMs(), false);
+        if (place) this.#window.recordFailure(place, durationMs());
         const failure = classifyException(retry.url, thrown);
         if (failure.isRecorded || (call.isQuery && !(failure.error instanceof Unavailable))) return failure.error;
         call.isUnknown ||= failure.isUnknown;

@@ -53,6 +53,15 @@ export class SendWindow {
   }
 
   /**
+   * After a quick failure, which the link has not caused, the write gives its place up, so that its retries hold up no other.
+   * @param {Place} place @param {number} durationMs
+   */
+  recordFailure(place, durationMs) {
+    this.adjustLimit(place.size, durationMs, false);
+    if (durationMs < TARGET_MS) this.leave(place);
+  }
+
+  /**
    * Records an attempt. The round trip may be long although the link is not full. So only failures lead below the initial limit,
    * and from there it recovers as long as writes take less than a whole first attempt.
    * @param {number} size @param {number} durationMs @param {boolean} hasSucceeded

@@ -33,7 +33,8 @@ class Window:
 
     def add(self, place: "Place") -> None:
         with self._mutex:
-            self._places.append(place)
+            if place not in self._places:
+                self._places.append(place)
 
     def remove(self, place: "Place") -> None:
         with self._mutex:
@@ -45,6 +46,7 @@ class Window:
         """Returns whether the write was admitted within the timeout."""
         with self._mutex:
             waiting = place.waiting = Scope()
+            self.add(place)
             self._wake_admitted()
         if not waiting.cancelled:
             await self._runtime.wait(timeout, waiting, scope)
@@ -79,7 +81,10 @@ class Window:
 
 
 class Place:
-    """A write's place in the window for a `with` block. The write keeps it between its attempts."""
+    """A write's place in the window for a `with` block. The write keeps it between its attempts.
+
+    After a quick failure, which the link has not caused, it gives the place up, so that its retries hold up no other write.
+    """
 
     def __init__(self, window: Window, size: int) -> None:
         self.size = size
@@ -100,7 +105,10 @@ class Place:
             yield
             succeeded = True
         finally:
-            self._window.adjust_limit(self.size, time.monotonic() - began, succeeded)
+            duration = time.monotonic() - began
+            self._window.adjust_limit(self.size, duration, succeeded)
+            if not succeeded and duration < TARGET_DURATION:
+                self._window.remove(self)
 
     def __enter__(self) -> "Place":
         self._window.add(self)

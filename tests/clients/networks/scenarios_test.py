@@ -125,11 +125,24 @@ class SlowLink(Scenario):
         self.assertEqual(self.rig.requests("late"), [])
 
 
+class FailingWrite(Scenario):
+    def test_large_write_that_keeps_failing_at_once_holds_up_no_other(self) -> None:
+        self.rig.fault(match="failing", status=502, forward=False, times=None)
+        driver = self.start_driver(PATIENT_MS)
+        failing = driver.propose(build_large_write(1_040_000, "failing"))  # Fills the window.
+        wait_for(lambda: self.rig.requests("failing"), "the first write is sent")
+        self.assertEqual(driver.wait(driver.propose(build_large_write(20_000), TIMEOUT_MS)), "ok")
+        self.rig.clear()
+        self.assertEqual(driver.wait(failing), "ok")
+        self.assertEqual(self.read("failing"), 1)
+
+
 def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
     suite = unittest.TestSuite()
     for client in CLIENTS:
         for scenario in Scenario.__subclasses__():
-            if (scenario, client) != (SlowLink, "raftctl"):  # A client of the C library makes one call at a time.
+            # A client of the C library makes one call at a time.
+            if (scenario, client) not in ((SlowLink, "raftctl"), (FailingWrite, "raftctl"), (FailingWrite, "java")):
                 suite.addTests(loader.loadTestsFromTestCase(type(f"{scenario.__name__}_{client}", (scenario,), {"client": client})))
     return suite
 
