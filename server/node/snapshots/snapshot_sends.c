@@ -540,6 +540,16 @@ static bool is_over(const struct node *node, const struct snapshot_send *send, c
     return waits && node_is_due(node, patient_until_ms(node, send));
 }
 
+/* Remembers a transfer that has failed for long although its member responds. The next transfer begins with a fresh
+ * deadline, which must not hide the stall. */
+static void record_stall(struct node *node, const struct snapshot_send *send, const struct raft_status *status) {
+    const struct raft_peer_status *peer = find_peer(status, send->to);
+    if (send->state == SNAPSHOT_SEND_IDLE && peer != NULL &&
+        node->now_ms < peer->last_contact_ms + node->options.election_timeout_ms) {
+        contacts_find(node->contacts, send->to)->snapshot_given_up = true;
+    }
+}
+
 /* Only who leads sends, in the term in which it was asked for. */
 static void drop_those_over(struct node *node) {
     struct snapshot_sends *sends = node->snapshot_sends;
@@ -547,10 +557,10 @@ static void drop_those_over(struct node *node) {
     raft_status(node->core, &status);
     for (size_t i = sends->count; i > 0; i--) {
         struct snapshot_send *send = &sends->list[i - 1];
-        if (send->term != status.hard_state.term || status.role != RAFT_LEADER || is_over(node, send, &status)) {
-            /* The next transfer counts the response to its first probe as progress, which must not hide a stall. */
-            if (send->state == SNAPSHOT_SEND_IDLE && send->progress_ms != 0) {
-                contacts_find(node->contacts, send->to)->snapshot_given_up = true;
+        const bool leads = send->term == status.hard_state.term && status.role == RAFT_LEADER;
+        if (!leads || is_over(node, send, &status)) {
+            if (leads) {
+                record_stall(node, send, &status);
             }
             let_go(node, send);
             *send = sends->list[--sends->count];

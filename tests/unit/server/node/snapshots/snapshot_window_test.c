@@ -296,6 +296,45 @@ START_TEST(transfer_stays_stalled_when_the_leader_gives_up_and_begins_again) {
 }
 END_TEST
 
+static bool has_no_room(struct snapshot_medium *medium, uint64_t bytes) {
+    (void)medium, (void)bytes;
+    return false;
+}
+
+START_TEST(transfer_stays_stalled_while_the_follower_rejects_every_probe) {
+    struct link link;
+    set_up(&link, 1);
+    installing_set_small_disk(link.now.cluster, link.now.sleeper, true);
+    small_disk.has_room = has_no_room;
+    cluster_start(link.now.cluster, link.now.sleeper);
+    cluster_run(link.now.cluster, SNAPSHOT_SENDS_CALL_MS);
+    for (int second = 0; second < 90; second++) {
+        cluster_run(link.now.cluster, 1000);
+        ck_assert_msg(is_reported_as_stalled(&link), "not stalled after %d s", second);
+    }
+    installing_set_small_disk(link.now.cluster, link.now.sleeper, false);
+    finish(&link);
+}
+END_TEST
+
+START_TEST(transfer_is_not_stalled_when_the_follower_returns_from_an_outage) {
+    struct link link;
+    set_up(&link, 1);
+    struct cluster *cluster = link.now.cluster;
+    cluster_start(cluster, link.now.sleeper);
+    installing_until_stored(link.now, 10 * CHUNK_BYTES);
+    cluster_kill(cluster, link.now.sleeper);
+    cluster_run(cluster, (SNAPSHOT_SENDS_PATIENCE_FACTOR + 5) * (uint64_t)ELECTION_MS);
+    cluster->members[link.now.leader].hold_long = true; /* A large file takes seconds to open. */
+    cluster_start(cluster, link.now.sleeper);
+    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
+    ck_assert_int_eq(installing_send(link.now)->state, SNAPSHOT_SEND_OPENING);
+    ck_assert(!is_reported_as_stalled(&link));
+    cluster->members[link.now.leader].hold_long = false;
+    finish(&link);
+}
+END_TEST
+
 START_TEST(transfer_resumes_after_the_follower_restarts_with_chunks_in_flight) {
     struct link link;
     set_up(&link, 1);
@@ -324,6 +363,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, transfer_resumes_at_a_lost_chunk);
     tcase_add_test(tcase, transfer_is_stalled_once_no_chunk_has_arrived_in_its_time);
     tcase_add_test(tcase, transfer_stays_stalled_when_the_leader_gives_up_and_begins_again);
+    tcase_add_test(tcase, transfer_stays_stalled_while_the_follower_rejects_every_probe);
+    tcase_add_test(tcase, transfer_is_not_stalled_when_the_follower_returns_from_an_outage);
     tcase_add_test(tcase, transfer_resumes_after_the_follower_restarts_with_chunks_in_flight);
 }
 
