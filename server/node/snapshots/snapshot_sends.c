@@ -217,7 +217,7 @@ static void make_due(struct node *node, raft_node_id to, raft_term term, raft_ro
     if (send == NULL) {
         assert(sends->count < RAFT_MEMBERS_MAX); /* Those of former members were dropped in the turn that removed them. */
         send = &sends->list[sends->count++];
-        *send = (struct snapshot_send){.to = to, .began_ms = node->now_ms};
+        *send = (struct snapshot_send){.to = to, .began_ms = node->now_ms, .round_trip_us = UINT64_MAX};
     }
     abandon_chunks(node, send, SNAPSHOT_SEND_DUE);
     send->round = round;
@@ -495,9 +495,9 @@ void snapshot_sends_answered(struct node *node, const struct call *call, const s
         end_as_installed(node, send, answer->term);
     } else {
         send->follower_window = answer->install.window;
+        send->round_trip_us = MIN(send->round_trip_us, contacts_find(node->contacts, send->to)->round_trip_us);
         if (send->state == SNAPSHOT_SEND_STREAMING) {
-            const uint64_t round_trip_us = contacts_find(node->contacts, send->to)->round_trip_us;
-            snapshot_window_record(&send->window, call->elapsed_us, chunk.depth, round_trip_us, node->now_ms);
+            snapshot_window_record(&send->window, call->elapsed_us, chunk.depth, send->round_trip_us, node->now_ms);
         }
         stored_so_far(node, send, chunk.end, answer->install.stored);
     }

@@ -80,6 +80,9 @@ struct snapshot_send {
     struct snapshot_send_chunk in_flight[SNAPSHOT_WINDOW_MAX];
     struct snapshot_window window;
     uint64_t follower_window; /* The number of chunks in flight that the follower accepts. */
+    /* The link's round trip; UINT64_MAX before the first response. It never rises during a transfer, because later
+     * requests queue behind the chunks, and a window that counted this wait would lengthen it. */
+    uint64_t round_trip_us;
 };
 
 struct snapshot_sends {

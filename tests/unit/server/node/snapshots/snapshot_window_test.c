@@ -166,6 +166,34 @@ START_TEST(one_quick_chunk_does_not_open_the_window) {
 }
 END_TEST
 
+/* The first responses after the pause are late, and must not pass for the link's round trip. */
+START_TEST(pause_of_the_follower_does_not_open_the_window) {
+    struct link link;
+    set_up(&link, 400);
+    struct cluster *cluster = link.now.cluster;
+    cluster_start(cluster, link.now.sleeper);
+    installing_until_stored(link.now, 10 * CHUNK_BYTES);
+    cluster->members[link.now.sleeper].paused = true;
+    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
+    cluster->members[link.now.sleeper].paused = false;
+    finish(&link);
+    ck_assert_uint_eq(link.most_in_flight, 1);
+}
+END_TEST
+
+START_TEST(heartbeats_that_time_out_behind_a_chunk_do_not_open_the_window) {
+    struct link link;
+    set_up(&link, 400);
+    cluster_start(link.now.cluster, link.now.sleeper);
+    installing_until_stored(link.now, 10 * CHUNK_BYTES);
+    link.chunk_ms = ELECTION_MS + (5 * (uint64_t)HEARTBEAT_MS);
+    cluster_run(link.now.cluster, 20 * link.chunk_ms);
+    link.chunk_ms = 400;
+    finish(&link);
+    ck_assert_uint_eq(link.most_in_flight, 1);
+}
+END_TEST
+
 START_TEST(window_shrinks_when_the_link_becomes_slow) {
     struct link link;
     set_up(&link, 1);
@@ -355,6 +383,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, fast_and_distant_link_is_filled);
     tcase_add_loop_test(tcase, heartbeats_wait_for_no_more_than_a_chunk_and_a_round_trip, 0, 5);
     tcase_add_test(tcase, one_quick_chunk_does_not_open_the_window);
+    tcase_add_test(tcase, pause_of_the_follower_does_not_open_the_window);
+    tcase_add_test(tcase, heartbeats_that_time_out_behind_a_chunk_do_not_open_the_window);
     tcase_add_test(tcase, window_shrinks_when_the_link_becomes_slow);
     tcase_add_loop_test(tcase, memory_of_either_node_limits_the_window, 0, 2);
     tcase_add_test(tcase, follower_of_an_older_release_gets_one_chunk_at_a_time);
