@@ -25,7 +25,8 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
     const readyMs = Object.fromEntries(cluster.nodes.filter(canVote).map(({ id, status }) => [id, status.not_ready ? before?.readyMs?.[id] : now]));
     const ready = cluster.nodes.map(({ id }) => id).filter((id) => now - readyMs[id] < readyHoldMs);
     const [tone, state, headline, sentence] = findState(cluster, configuration, own, led, isFull, ready);
-    if (state === "majority-lost" && hasBundle(cluster.nodes)) notes.push(recoveryAdvice);
+    // On a standby, a recovery alone is not a whole failover, so the doctor cites the guide instead.
+    if (state === "majority-lost" && hasBundle(cluster.nodes) && own?.role !== "learner") notes.push(recoveryAdvice);
     const error = state === "halted" ? findHalted(cluster.nodes)[0].status.machine_error : "";
     const covered = stopped.includes(state) ? coverPause(clients, before?.clients, now) : clients;
     const operations = findFailingOperations(cluster.nodes);
