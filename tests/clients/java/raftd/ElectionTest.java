@@ -4,7 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static raftd.Checks.assertRejected;
 import static raftd.Checks.await;
+import static raftd.Fault.dropRequest;
 import static raftd.Fault.holdRequest;
 import static raftd.Fault.reject;
 import static raftd.Fault.staySilent;
@@ -66,6 +68,41 @@ final class ElectionTest extends ClientTestCase {
             rig.clearFaults();
         }
         await("the next term", () -> election.fence().orElse(0) > fence);
+    }
+
+    @Test
+    void leaderThatRunsOutOfTimeLeavesItsKeyForTheRestOfItsTimeToLive() {
+        // The leader resigns after 3.2 s. The witness lasts for 4 s, as the key does.
+        assertKeyOutlastsWitness(dropRequest(), Duration.ofSeconds(4), Duration.ofSeconds(5));
+    }
+
+    @Test
+    void leaderWhoseRenewalIsRejectedLeavesItsKeyForAFifthOfItsTimeToLive() {
+        // The leader resigns after 2 s. The witness lasts for 3.2 s.
+        assertKeyOutlastsWitness(reject(404, "not_found"), Duration.ofSeconds(6), Duration.ofSeconds(4));
+    }
+
+    /**
+     * Lets a leader's renewals fail, and checks that it deletes its key only after an older lock without renewals has
+     * run out of time. Both read the same clocks, so no delay can change that order.
+     */
+    private void assertKeyOutlastsWitness(Fault renewalFault, Duration leaderTtl, Duration witnessTtl) {
+        HeldLock witness = db.lock("witness", ttl(witnessTtl));
+        rig.inject(dropRequest().matching(RENEWAL + ",\"key\":\"witness\"").always());
+        Election election = db.elect("lock", ttl(leaderTtl));
+        await("the election", election::isLeader);
+        rig.inject(renewalFault.matching(RENEWAL).always());
+        rig.awaitRequests(RELEASE, 1);
+        assertFalse(witness.isHeld());
+    }
+
+    @Test
+    void leaderOfAReplacedClusterDoesNotWaitForItsFormerKey() {
+        Election election = db.elect("lock", LONG_TTL);
+        await("the election", election::isLeader);
+        rig.replaceCluster();
+        assertRejected("wrong_cluster", () -> db.entry("k"));
+        await("a term in the new cluster", () -> stored("lock") != null && election.isLeader());
     }
 
     @Test

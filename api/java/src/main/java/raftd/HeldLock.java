@@ -40,6 +40,7 @@ public final class HeldLock implements AutoCloseable {
     private final CountDownLatch holderInformed = new CountDownLatch(1);
     private Thread thread;
     private volatile String lossReason;
+    private volatile boolean isKeyMissing; // Whether a renewal has found the key expired or changed.
 
     private HeldLock(Transport transport, Scope owner, Lease lease, ClusterView cluster, long fence) {
         this.transport = transport;
@@ -113,13 +114,13 @@ public final class HeldLock implements AutoCloseable {
     }
 
     /**
-     * Waits until the lock is no longer held. If it has run out of time, also waits for the rest of its time to live,
-     * which protects work that has begun just before.
+     * Waits until the lock is no longer held. If its key may still keep others out, also waits for the margin, which
+     * protects work that has begun just before.
      */
     void awaitEnd() {
         renewing.sleep(Durations.FOREVER);
-        if (!Durations.isPositive(timeLeft())) {
-            holding.sleep(lease.ttl().minus(lease.age()));
+        if (!isKeyMissing && !isClusterReplaced()) {
+            holding.sleep(Durations.min(margin(), lease.ttl().minus(lease.age())));
         }
     }
 
@@ -131,7 +132,12 @@ public final class HeldLock implements AutoCloseable {
 
     /** Returns how long the lock can be relied on without another renewal. */
     private Duration timeLeft() {
-        return lease.ttl().minus(lease.ttl().dividedBy(5)).minus(lease.age());
+        return lease.ttl().minus(margin()).minus(lease.age());
+    }
+
+    /** Returns the time that a holder has to stop its work, between a loss and the start of the next holder. */
+    private Duration margin() {
+        return lease.ttl().dividedBy(5);
     }
 
     private boolean isClusterReplaced() {
@@ -163,6 +169,7 @@ public final class HeldLock implements AutoCloseable {
             while (renewing.sleepUntil(Deadline.after(lease.renewalInterval().minus(lease.age())))) {
                 call = new Call(transport, renewing, timeLeft()).inCluster(cluster);
                 if (!lease.renew(call.withAttemptTimeout(lease.attemptTimeout()))) {
+                    isKeyMissing = true;
                     return explainMissingKey();
                 }
                 call = null;
