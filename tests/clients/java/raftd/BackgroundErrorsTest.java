@@ -1,17 +1,24 @@
 package raftd;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.fail;
+import static raftd.Checks.assertRejected;
 import static raftd.Checks.await;
 import static raftd.Fault.reject;
 import static raftd.Option.ttl;
 
 import java.time.Duration;
+import java.util.Iterator;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Handler;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.Test;
 
-/** Errors in the client's own threads, as when another part of the application has filled the heap for a while. */
+/** Errors in the client's lasting work, as when another part of the application has filled the heap for a while. */
 final class BackgroundErrorsTest extends ClientTestCase {
     private static final Logger LOGGER = Logger.getLogger("raftd");
 
@@ -44,6 +51,32 @@ final class BackgroundErrorsTest extends ClientTestCase {
         Election election = db.elect("failing-election", LONG_TTL);
         await("the error", hasFailed::get);
         await("the election", election::isLeader);
+    }
+
+    /** The message about the recovery comes while the watch reads {@code Synced}, so the error costs that event. */
+    @Test
+    void watchEndsRatherThanSkippingAnEvent() {
+        AtomicInteger warnings = countWarnings("failing-watch");
+        Watch<Event> watch = connect(builder(rig.proxied()).timeout(ONE_ATTEMPT)).watch("failing-watch");
+        Iterator<Event> events = watch.iterator();
+        assertEquals(new Event.Reset(), events.next());
+        assertInstanceOf(Event.Synced.class, events.next());
+        Background<Error> read = Background.start(() -> {
+            try {
+                return fail("the watch has delivered " + events.next());
+            } catch (OutOfMemoryError e) { // JUnit's assertThrows does not catch it.
+                return e;
+            }
+        });
+        rig.inject(reject(429, "overloaded").always());
+        rig.disconnect();
+        await("the warning", () -> warnings.get() > 0);
+        failNextMessage("\"failing-watch\" works again");
+        rig.clearFaults();
+        Error error = read.get();
+        direct.put("failing-watch", 1);
+        assertEquals(error, assertRejected("closed", events::hasNext).getCause());
+        assertFalse(watch.isConnected());
     }
 
     @Test

@@ -19,7 +19,8 @@ import java.util.NoSuchElementException;
  * the wait for the first item. After that, the watch reconnects for as long as it takes.
  *
  * <p>Only {@link #close} ends the loop normally. It ends with a {@link RejectedException} at an interrupt, when the
- * client is closed, if the token is revoked, and if the state machine rejects the query.
+ * client is closed, if the token is revoked, and if the state machine rejects the query. An {@link OutOfMemoryError} in
+ * {@code hasNext} also ends the watch.
  *
  * <p>One thread may iterate at a time. Any thread may call {@link #isConnected} and {@link #close}.
  *
@@ -92,6 +93,11 @@ public final class Watch<T> implements Iterable<T>, AutoCloseable {
             } catch (RejectedException e) {
                 error = e;
                 scope.cancel();
+            } catch (RuntimeException | Error e) {
+                // A full heap may have cost an event, and the following ones would hide that.
+                scope.cancel();
+                error = new RejectedException("closed", 0, "an earlier read of the watch has failed", e);
+                throw e;
             }
         }
 
