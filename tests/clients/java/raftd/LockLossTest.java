@@ -14,6 +14,7 @@ import static raftd.Option.timeout;
 import static raftd.Option.ttl;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
@@ -65,6 +66,15 @@ final class LockLossTest extends ClientTestCase {
         rig.inject(reject(503, "no_leader").matching(RENEWAL).always());
         awaitLoss(lock);
         assertLost("no_leader", lock);
+    }
+
+    @Test
+    void lostLockKeepsOthersOutUntilItExpiresBecauseItsHolderMayStillWork() {
+        HeldLock first = db.lock("lock", TTL);
+        rig.inject(reject(404, "not_found").matching(RENEWAL).always());
+        awaitLoss(first);
+        direct.lock("lock", LONG_TTL);
+        assertEquals(List.of(), rig.requests(RELEASE));
     }
 
     @Test

@@ -148,6 +148,17 @@ final class LockTest extends ClientTestCase {
     }
 
     @Test
+    void acquisitionWhoseFirstRenewalIsLateStillReturnsAHeldLock() {
+        rig.inject(dropRequest().matching(RENEWAL).always());
+        Background<Boolean> isHeld = Background.start(() -> db.lock("lock", ttl(Duration.ofSeconds(4))).isHeld());
+        rig.awaitRequests(RENEWAL, 1);
+        direct.touch("lock", Duration.ofHours(1)); // The cluster must still have the key.
+        rig.awaitRequests(RENEWAL, 5); // Four attempts take more than four fifths of the time to live.
+        rig.clearFaults();
+        assertTrue(isHeld.get());
+    }
+
+    @Test
     void unknownAcquisitionIsUndoneAndSoRejected() {
         rig.inject(loseResponse().matching(CREATION));
         rig.inject(reject(507, "storage_full").matching(CREATION));
