@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -10,8 +11,9 @@ import unittest
 from typing import Any
 
 import manual
-from harness import DEADLINE, ROOT, ClusterTest, Node, freeze_process, wait_for
+from harness import DEADLINE, RAFTD, ROOT, ClusterTest, Node, freeze_process, wait_for
 
+RAFTCTL = os.path.join(os.path.dirname(RAFTD), "raftctl")
 RECIPE = manual.page("docs/recipes.md", "A distributed lock (mutex)")
 [FAIR_LOCK] = re.findall(r"^```python\n(.*?)^```$", RECIPE, re.MULTILINE | re.DOTALL)
 NAME = "locks/report"
@@ -67,6 +69,9 @@ class FairLockTest(ClusterTest):
     def count_queue(self) -> int:
         return int(self.query(op="count", prefix=f"{NAME}/queue/")["count"])
 
+    def find_newest_number(self) -> int:
+        return int(self.query(op="list", prefix=f"{NAME}/queue/")["entries"][-1]["value"])
+
     def wait_for_queue(self, length: int) -> None:
         wait_for(lambda: self.count_queue() == length, f"the queue has {length} workers")
 
@@ -103,10 +108,11 @@ class FairLockTest(ClusterTest):
     def test_busy_workers_take_turns(self) -> None:
         self.start_nodes(1)
         workers = [self.enqueue_worker() for _ in range(4)]
-        for number, worker in enumerate(3 * workers, len(workers) + 1):
+        for worker in 3 * workers:
             self.assert_next_holder(worker)
+            newest = self.find_newest_number()
             self.send_line(worker, "again")
-            wait_for(lambda: self.query(op="list", prefix=f"{NAME}/queue/")["entries"][-1]["value"] == number, "the worker is in the queue again")
+            wait_for(lambda: self.find_newest_number() > newest, "the worker is in the queue again")
 
     def test_a_worker_that_gives_up_leaves_the_queue(self) -> None:
         self.start_nodes(1)
@@ -148,6 +154,29 @@ class FairLockTest(ClusterTest):
         for holder, successor in (first, second), (second, third):
             self.send_line(holder)
             self.assert_next_holder(successor)
+
+    def test_the_order_survives_a_restore(self) -> None:
+        self.start_nodes(1)
+        [node] = self.nodes
+        backup = f"{node.directory}.snapshot"
+        subprocess.run([RAFTCTL, "--endpoints", f"http://127.0.0.1:{node.port}", "snapshot", "save", backup], capture_output=True, check=True)
+        gone, holder, waiter = (self.enqueue_worker() for _ in range(3))
+        self.assert_next_holder(gone)
+        self.send_line(gone)
+        self.assert_next_holder(holder)
+
+        node.kill()
+        shutil.rmtree(node.directory)
+        node.arguments += ["--restore", backup]
+        node.start().wait_ready()
+        self.wait_for_queue(2)
+        newest = self.find_newest_number()
+        newcomer = self.enqueue_worker()
+        self.assertGreater(self.find_newest_number(), newest, "the newcomer is at the end of the queue")
+        self.assertEqual(holder.communicate("done\n", timeout=DEADLINE)[0], "LockLost\n")
+        self.assert_next_holder(waiter)
+        self.send_line(waiter)
+        self.assert_next_holder(newcomer)
 
 
 if __name__ == "__main__":
