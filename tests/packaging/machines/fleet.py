@@ -15,7 +15,7 @@ import manual
 from harness import wait_for
 
 HOSTS = ("node1", "node2", "node3")
-ALL_HOSTS = ("desk", *HOSTS, "node4", "db3")
+ALL_HOSTS = ("desk", *HOSTS, "node4", "db3", "standby", "standby2", "standby3")
 PROMPT = b"Type yes to continue: "
 COMMAND_DEADLINE = 180
 SYSTEMD_OPTIONS = ["--cap-add", "SYS_ADMIN", "--cap-add", "SYS_PTRACE", "--security-opt", "seccomp=unconfined", "--cgroupns", "private",
@@ -173,8 +173,12 @@ class FleetTest(unittest.TestCase):
     def get_address(self, host, subnet=None):
         return str((subnet or self.subnet)[10 + ALL_HOSTS.index(host)])
 
+    def resolve(self, name: str, host: str) -> str:
+        """Returns the address that the name has on the host."""
+        return self.get_address(name)
+
     def start_container(self, host, image, *options):
-        names = [f"--add-host={name}:{self.get_address(name)}" for name in ALL_HOSTS]
+        names = [f"--add-host={name}:{self.resolve(name, host)}" for name in ALL_HOSTS]
         addresses = ["--ip", self.get_address(host), *(["--ip6", self.get_address(host, self.subnet6)] if self.has_ipv6 else [])]
         container = docker("run", "--detach", "--pull", "never", "--hostname", host, "--network", self.network, *addresses, *names, *options, image)
         self.addCleanup(docker, "rm", "--force", container)
