@@ -97,7 +97,7 @@ static void print_full_finding(const cJSON *finding, const cJSON *outage, enum f
         }
     }
     fputs("\n         do:       ", out);
-    if (cJSON_GetArraySize(steps) > 1 && (outage != NULL || form == FINDINGS_EVIDENCE)) {
+    if (form == FINDINGS_EVIDENCE && cJSON_GetArraySize(steps) > 1) {
         print_steps(steps, FULL_INDENT, out);
         return;
     }

@@ -7,7 +7,7 @@
 enum findings_form {
     FINDINGS_SHORT,    /* For a terminal: the causes, and each cure as a list of steps. */
     FINDINGS_EVIDENCE, /* For a terminal, with the evidence. */
-    FINDINGS_FULL      /* For scripts too, so its layout never changes: only an outage has continuation lines. */
+    FINDINGS_FULL      /* For scripts too, so its layout never changes: each cure is one line. */
 };
 
 /* Returns the path to request. A user who wants the response itself gets it without the steps. */

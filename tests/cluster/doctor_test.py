@@ -153,7 +153,7 @@ class Doctor(ClusterTest):
         wait_for(lambda: not learner.status()["leader"], "the learner has no leader")
         code, text = self.doctor(learner)
         self.assertEqual(code, 1)
-        self.assertRegex(text, r"(?s)do: +1\. find out .* 4\. only if they are gone for good: docs/standby\.md")
+        self.assertRegex(text, r"do: +find out .* only if they are gone for good: docs/standby\.md")
         self.assertEqual(set(self.findings(learner)["no_leader", None]), {"severity", "code", "node", "problem", "evidence", "command"})
 
     def test_advice_under_compose(self):

@@ -94,10 +94,9 @@ START_TEST(terminal_gets_numbered_steps_with_each_command_on_its_own_line) {
 }
 END_TEST
 
-START_TEST(pipe_gets_one_line_except_for_the_steps_of_an_outage) {
+START_TEST(pipe_gets_each_cure_as_one_line) {
     assert_prints_steps("refused", THREE_STEPS, FINDINGS_FULL, "do:       line\n");
-    assert_prints_steps("no_leader", ONE_STEP, FINDINGS_FULL, "do:       line\n");
-    assert_prints_steps("no_leader", THREE_STEPS, FINDINGS_FULL, "\n                   2. d\n");
+    assert_prints_steps("no_leader", THREE_STEPS, FINDINGS_FULL, "do:       line\n");
 }
 END_TEST
 
@@ -147,7 +146,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_lost_majority_is_printed_as_one_problem);
     tcase_add_test(tcase, short_form_has_one_cause_and_its_cure);
     tcase_add_test(tcase, terminal_gets_numbered_steps_with_each_command_on_its_own_line);
-    tcase_add_test(tcase, pipe_gets_one_line_except_for_the_steps_of_an_outage);
+    tcase_add_test(tcase, pipe_gets_each_cure_as_one_line);
     tcase_add_test(tcase, health_is_told);
     tcase_add_test(tcase, a_terminal_gets_no_control_characters);
     tcase_add_test(tcase, it_can_be_judged_without_a_word);
