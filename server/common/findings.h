@@ -152,9 +152,9 @@ static const struct finding_kind finding_certificate_expires = {"certificate_exp
 static const struct finding_kind finding_tokens_differ = {"tokens_differ", CHECKUP_HINT};
 /* A node cannot load its changed [token file](access.md#the-token-file), and keeps its old tokens. */
 static const struct finding_kind finding_token_file_invalid = {"token_file_invalid", CHECKUP_HINT};
-/* A machine has missed a [bundle](running.md#install-the-bundles). A warning five minutes after the last change. */
+/* A machine has missed a [bundle](running.md#install-the-bundles). With other tokens, a warning after five minutes. */
 static const struct finding_kind finding_bundle_outdated = {"bundle_outdated", CHECKUP_HINT};
-/* The newest bundle omits the machine of a member. A warning five minutes after the last change. */
+/* The newest bundle omits the machine of a member. With other tokens, a warning after five minutes. */
 static const struct finding_kind finding_not_in_bundle = {"not_in_bundle", CHECKUP_HINT};
 /* A [token](tokens.md) has fewer than 16 characters. */
 static const struct finding_kind finding_short_token = {"short_token", CHECKUP_WARNING};

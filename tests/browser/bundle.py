@@ -103,6 +103,8 @@ class MissedBundle(PageCase):
         self.enterContext(cluster)
         cluster.kill(3)
         cluster.within = outdated.within
+        (folder / "old-tokens").write_text((folder / "tokens").read_text() + "write 5a7c3e9b1d4f46a8c2e6\n")
+        cluster.processes.extra = ("--token-file", str(folder / "old-tokens"))
         cluster.start(3)
 
         self.open_page(cluster.url(1), place="#/")

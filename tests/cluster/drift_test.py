@@ -121,7 +121,8 @@ class Bundles(DriftTest):
         for machine in machines:
             machine.backdate_bundle(seconds=3600)
         found = expect_finding("bundle_outdated", 2)
-        self.assertEqual(found["severity"], "warning")
+        self.assertEqual(found["severity"], "hint")
+        self.assertNotIn("in progress", found["evidence"])
         self.assertIn("ssh db2 sudo raftd-node install - <db2.bundle", found["command"])
         self.expect_metrics(cluster, "tokens_agree", 'member_bundle_outdated{member="2",bundle_host="db2"}')
 

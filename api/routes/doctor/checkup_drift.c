@@ -1,7 +1,8 @@
 /* The findings about members that a change of the tokens, or a new bundle, has missed (api/routes/drift.h).
  *
  * Without bundles, different token files can be intended, so they are only a hint. With bundles they cannot, and the hint
- * becomes a warning once the change has had time to reach all machines. */
+ * becomes a warning once the change has had time to reach all machines. Another bundle with the same tokens stays a hint:
+ * the advice of 1.1.0 left clusters in that state, and a warning would change their doctor's exit code. */
 #include "api/routes/doctor/checkup.h"
 
 #include "server/base/shell_word.h"
@@ -133,7 +134,7 @@ void checkup_drift(const struct checkup *checkup, struct checkup_findings *findi
         if (last_change_ms < CHECKUP_ROLLOUT_MS) {
             text_append(found->evidence, sizeof found->evidence,
                         "; the last change was %" PRIu64 " s ago, and may still be in progress", last_change_ms / 1000);
-        } else if (!may_be_intended) {
+        } else if (drift.has_other_tokens && !may_be_intended) {
             found->severity = CHECKUP_WARNING;
         }
     }

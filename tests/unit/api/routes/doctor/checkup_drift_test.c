@@ -108,7 +108,7 @@ END_TEST
 START_TEST(older_bundle_is_named_with_the_line_that_installs_the_newest) {
     given_equal_bundles();
     give_bundle(2, 99, all_hosts);
-    const struct checkup_finding *found = expect_only("bundle_outdated", 2, CHECKUP_WARNING);
+    const struct checkup_finding *found = expect_only("bundle_outdated", 2, CHECKUP_HINT);
     ck_assert_str_eq(found->problem, "node 2 on db2 has an older bundle than node 1");
     ck_assert_str_eq(found->command, "in the folder of secrets: ssh db2 sudo raftd-node install - <db2.bundle");
     give_tokens(2, 'b');
@@ -129,6 +129,7 @@ END_TEST
 START_TEST(change_in_progress_is_only_a_hint) {
     given_equal_bundles();
     give_bundle(2, 99, all_hosts);
+    give_tokens(2, 'b');
     settings_of(3)->changed_ago_ms = CHECKUP_ROLLOUT_MS - 1;
     says(expect_only("bundle_outdated", 2, CHECKUP_HINT)->evidence, "299 s ago, and may still be in progress");
 }
@@ -140,8 +141,7 @@ START_TEST(bundle_of_an_ipv6_address_has_no_colons_in_its_name) {
     for (raft_node_id id = 1; id <= 3; id++) {
         give_bundle(id, id == 2 ? 99 : 100, hosts);
     }
-    says(expect_only("bundle_outdated", 2, CHECKUP_WARNING)->command,
-         "ssh fd00::2 sudo raftd-node install - <fd00--2.bundle");
+    says(expect_only("bundle_outdated", 2, CHECKUP_HINT)->command, "ssh fd00::2 sudo raftd-node install - <fd00--2.bundle");
 }
 END_TEST
 
@@ -149,14 +149,16 @@ START_TEST(dropped_member_is_removed_or_listed_again) {
     given_equal_bundles();
     give_bundle(1, 101, (const char *const[]){"db1", "db2", NULL});
     give_bundle(2, 101, (const char *const[]){"db1", "db2", NULL});
-    const struct checkup_finding *found = expect_only("not_in_bundle", 3, CHECKUP_WARNING);
+    const struct checkup_finding *found = expect_only("not_in_bundle", 3, CHECKUP_HINT);
     assert_begins(found->problem, "node 3 on db3 votes, but the newest bundle omits its machine");
     assert_begins(found->command, "to retire it: raftctl members remove 3; to keep its machine, in the folder of secrets: "
                                   "raftd-bundle 3=node3.test:8001");
     strcpy(checkup->nodes[2].url, "https://[fd00::3]:9001");
-    says(expect_only("not_in_bundle", 3, CHECKUP_WARNING)->command, "raftd-bundle '3=[fd00::3]:9001'");
+    says(expect_only("not_in_bundle", 3, CHECKUP_HINT)->command, "raftd-bundle '3=[fd00::3]:9001'");
     checkup->survey.members[2].is_voter = false;
-    assert_begins(expect_only("not_in_bundle", 3, CHECKUP_WARNING)->problem, "node 3 on db3 is a member, but");
+    assert_begins(expect_only("not_in_bundle", 3, CHECKUP_HINT)->problem, "node 3 on db3 is a member, but");
+    give_tokens(3, 'b');
+    expect_only("not_in_bundle", 3, CHECKUP_WARNING);
 }
 END_TEST
 
@@ -164,12 +166,12 @@ START_TEST(old_machine_of_a_moved_member_is_omitted) {
     given_equal_bundles();
     give_bundle(1, 101, (const char *const[]){"db1", "db2", "new3"});
     give_bundle(2, 101, (const char *const[]){"db1", "db2", "new3"});
-    const char *command = expect_only("not_in_bundle", 3, CHECKUP_WARNING)->command;
+    const char *command = expect_only("not_in_bundle", 3, CHECKUP_HINT)->command;
     says(command, "ssh new3 sudo raftd-node install - <new3.bundle");
     says(command, "raftd-bundle 3=node3.test:8001");
     assert_lacks(command, "remove");
     give_bundle(3, 100, (const char *const[]){"db1", "db2", "NEW3"});
-    expect_only("bundle_outdated", 3, CHECKUP_WARNING);
+    expect_only("bundle_outdated", 3, CHECKUP_HINT);
 }
 END_TEST
 
@@ -178,7 +180,7 @@ START_TEST(member_without_a_bundle_counts_only_as_an_unlisted_voter) {
     settings_of(3)->bundle = (struct bundle_record){0};
     ck_assert_uint_eq(count_findings(), 0);
     give_bundle(1, 100, (const char *const[]){"db1", "db2", NULL});
-    says(expect_only("not_in_bundle", 3, CHECKUP_WARNING)->command, "raftd-bundle 3=node3.test:8001");
+    says(expect_only("not_in_bundle", 3, CHECKUP_HINT)->command, "raftd-bundle 3=node3.test:8001");
     assert_begins(finding_of("not_in_bundle")->evidence, "it has no bundle; that of node 1 has the serial 100");
     checkup->survey.members[2].is_voter = false;
     ck_assert_uint_eq(count_findings(), 0);
