@@ -142,7 +142,7 @@ def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
     for client in CLIENTS:
         for scenario in Scenario.__subclasses__():
             # A client of the C library makes one call at a time.
-            if (scenario, client) not in ((SlowLink, "raftctl"), (FailingWrite, "raftctl"), (FailingWrite, "java")):
+            if (scenario, client) not in ((SlowLink, "raftctl"), (FailingWrite, "raftctl")):
                 suite.addTests(loader.loadTestsFromTestCase(type(f"{scenario.__name__}_{client}", (scenario,), {"client": client})))
     return suite
 

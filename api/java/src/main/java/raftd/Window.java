@@ -26,9 +26,15 @@ final class Window {
     /** Returns the last place, which the caller must leave. */
     synchronized Place join(int size) {
         Place place = new Place(size);
-        places.add(place);
-        demand += size;
+        add(place);
         return place;
+    }
+
+    /** Appends a place, unless the window has it. The caller holds the monitor. */
+    private void add(Place place) {
+        if (places.add(place)) {
+            demand += place.size;
+        }
     }
 
     /** Ends the wait of the writes that may begin. The caller holds the monitor. */
@@ -46,7 +52,10 @@ final class Window {
         }
     }
 
-    /** The place of one write, which keeps it between its attempts. */
+    /**
+     * The place of one write, which keeps it between its attempts. After a quick failure, which the link has not caused,
+     * the write gives it up, so that its retries hold up no other.
+     */
     final class Place {
         private final double size;
         private CountDownLatch waiter; // Null unless the write waits. Guarded by the window.
@@ -60,6 +69,7 @@ final class Window {
             CountDownLatch admission = new CountDownLatch(1);
             synchronized (Window.this) {
                 waiter = admission;
+                add(this);
                 wakeAdmitted();
             }
             scope.await(admission, timeout);
@@ -75,10 +85,10 @@ final class Window {
         void recordAttempt(Duration duration, boolean succeeded) {
             double seconds = duration.toNanos() / 1e9;
             synchronized (Window.this) {
-                if (!succeeded) {
-                    if (seconds >= TARGET_SECONDS) {
-                        limit = Math.max(Math.min(limit, demand) - size, 0);
-                    }
+                if (!succeeded && seconds < TARGET_SECONDS) {
+                    leave();
+                } else if (!succeeded) {
+                    limit = Math.max(Math.min(limit, demand) - size, 0);
                 } else if (limit < INITIAL_LIMIT) {
                     limit += Math.max(computeGrowth(seconds, 2 * TARGET_SECONDS), 0);
                 } else if (seconds >= TARGET_SECONDS || demand > limit) {
@@ -98,8 +108,9 @@ final class Window {
 
         void leave() {
             synchronized (Window.this) {
-                places.remove(this);
-                demand -= size;
+                if (places.remove(this)) {
+                    demand -= size;
+                }
                 wakeAdmitted();
             }
         }
