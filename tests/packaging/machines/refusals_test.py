@@ -133,6 +133,29 @@ class RefusalsTest(FleetTest):
         node3.run("cat hosts.old >/etc/hosts; systemctl restart raftd")
         self.assertEqual(node1.run("systemctl kill --signal KILL raftd; raftd-node restore raftd.snapshot >/dev/null; raftctl get color"), "blue")
 
+    def prepare_one_machine(self):
+        node1, = self.add_machines("node1")
+        self.make_bundles()
+        self.desk.run("echo RAFTD_MACHINE=sqlite >>options; raftd-bundle")
+        self.install("node1")
+        return node1
+
+    def test_verify_refuses_a_database_file_without_its_latest_changes(self):
+        """The copy that the dry run loads is valid, so the operator would reset all nodes for a restore that is refused."""
+        node1 = self.prepare_one_machine()
+        node1.run("""python3 -c 'import sqlite3; sqlite3.connect("app.db").execute("CREATE TABLE colors (name)")'; ln -s app.db link.db""")
+        self.assertIn("can restore the backup", node1.run("touch app.db-wal; raftd-node verify app.db"))
+        for suffix, name in ("-wal", "app.db"), ("-journal", "link.db"):
+            node1.run(f"rm app.db-*; echo changes >app.db{suffix}")
+            self.assert_refuses(node1, f"raftd-node verify {name}", f"lacks the changes in .*{suffix}")
+
+    def test_other_users_cannot_read_the_copy_of_a_backup(self):
+        """The input stays open until the copy has been checked."""
+        self.assert_refuses(self.prepare_one_machine(), """{
+                echo secret; until [ -s /var/lib/raftd.restore.new ]; do sleep 0.05; done
+                runuser -u ops cat /var/lib/raftd.restore.new >&2
+            } | raftd-node verify -""", r"raftd\.restore\.new: Permission denied.*cannot restore the backup")
+
     def test_join_passes_a_dead_node_of_the_ring(self):
         """Node 1 has node 2 in RAFTD_JOIN. Of five voters, three remain."""
         hosts = (*HOSTS, "node4", "db3")
