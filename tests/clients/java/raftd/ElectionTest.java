@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static raftd.Checks.assertLost;
 import static raftd.Checks.assertRejected;
 import static raftd.Checks.await;
 import static raftd.Fault.dropRequest;
@@ -12,6 +13,7 @@ import static raftd.Fault.reject;
 import static raftd.Fault.staySilent;
 import static raftd.Option.ttl;
 
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -94,6 +96,22 @@ final class ElectionTest extends ClientTestCase {
         rig.inject(renewalFault.matching(RENEWAL).always());
         rig.awaitRequests(RELEASE, 1);
         assertFalse(witness.isHeld());
+    }
+
+    /** The margin would protect nothing, since others can take the key already. The JVM counts a thread's waits. */
+    @Test
+    void leaderWhoseKeyIsMissingDoesNotWaitForIt() {
+        HeldLock lock = db.lock("lock", ttl(Duration.ofSeconds(6)));
+        direct.delete("lock");
+        await("the loss", lock.lost().toCompletableFuture()::isDone);
+        long waits = countWaitsOfThisThread();
+        lock.awaitEnd();
+        assertEquals(waits, countWaitsOfThisThread());
+        assertLost("its key has expired", lock);
+    }
+
+    private static long countWaitsOfThisThread() {
+        return ManagementFactory.getThreadMXBean().getThreadInfo(Thread.currentThread().getId()).getWaitedCount();
     }
 
     @Test
