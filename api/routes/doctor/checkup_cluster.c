@@ -51,15 +51,33 @@ static struct stopped_voters list_stopped_voters(const struct checkup *checkup) 
     return stopped;
 }
 
-/* A voter that is not found, or not reached, may run. A recovery would then make a second cluster. */
+/* Under compose, the nodes of the --cluster list form a new cluster if all of them start empty. */
+static void warn_of_empty_cluster(const struct checkup *checkup, struct checkup_finding *found) {
+    for (raft_node_id id = 1; id <= SERVICE_COMPOSE_LISTED_NODES; id++) {
+        const struct checkup_node *node = checkup_find(checkup, id);
+        if (node != NULL && checkup_takes_part(checkup, node)) {
+            return;
+        }
+    }
+    checkup_add_condition(found, "only if node 1, 2 or 3 still has its volume");
+    checkup_add_step(found, STEP_CONDITIONAL, checkup_command_for(checkup, checkup_find_survivor(checkup), SERVICE_RECOVER),
+                     "otherwise they form an empty cluster, so run this instead");
+}
+
+/* A voter that is not found, or not reached, may run. A recovery would then make a second cluster. As one line, the advice
+ * begins with a command to paste, unless that needs a certain machine. */
 static void advise_other_view(const struct checkup *checkup, const struct checkup_voters *voters,
                               struct checkup_finding *found) {
     const struct stopped_voters stopped = list_stopped_voters(checkup);
     const struct checkup_node *missing = find_missing_voter(checkup);
-    if (stopped.count > 0) {
+    if (stopped.count > 0 && checkup_is_under_compose(checkup)) {
+        checkup_add_step(found, STEP_WORDS_LAST, stopped.start, "start %s", stopped.names);
+        warn_of_empty_cluster(checkup, found);
+    } else if (stopped.count > 0) {
         checkup_add_step(found, STEP_PLAIN, stopped.start, "start %s", stopped.names);
     }
-    checkup_add_step(found, STEP_PLAIN, checkup_doctor_command(checkup, missing->id, checkup_client_url(missing)),
+    checkup_add_step(found, stopped.count > 0 ? STEP_PLAIN : STEP_WORDS_LAST,
+                     checkup_doctor_command(checkup, missing->id, checkup_client_url(missing)),
                      "check whether node %s has a leader", missing->label.text);
     if (voters->without_name > 0) {
         checkup_add_text(found, "other voters are probably stopped, so start them");
@@ -110,19 +128,6 @@ raft_node_id checkup_find_survivor(const struct checkup *checkup) {
         }
     }
     return best->id;
-}
-
-/* Under compose, the nodes of the --cluster list form a new cluster if all of them start empty. */
-static void warn_of_empty_cluster(const struct checkup *checkup, struct checkup_finding *found) {
-    for (raft_node_id id = 1; id <= SERVICE_COMPOSE_LISTED_NODES; id++) {
-        const struct checkup_node *node = checkup_find(checkup, id);
-        if (node != NULL && checkup_takes_part(checkup, node)) {
-            return;
-        }
-    }
-    checkup_add_condition(found, "only if node 1, 2 or 3 still has its volume");
-    checkup_add_step(found, STEP_CONDITIONAL, checkup_command_for(checkup, checkup_find_survivor(checkup), SERVICE_RECOVER),
-                     "otherwise they form an empty cluster, so run this instead");
 }
 
 /* Returns false, and writes nothing, unless voters are stopped and all other missing ones have lost their data. */

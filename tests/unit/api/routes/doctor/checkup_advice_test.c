@@ -64,6 +64,29 @@ START_TEST(dead_voter_is_started_before_a_frozen_one_is_examined) {
 }
 END_TEST
 
+/* A pipe gets the steps as one line, which a shell must accept. */
+START_TEST(node_that_may_be_cut_off_gives_a_line_to_paste) {
+    nobody_leads(2);
+    not_answered(2, "timed out", PEERS_NO_ROUTE);
+    not_answered(3, "timed out", PEERS_NO_ROUTE);
+    assert_begins(find_under(SERVICE_SYSTEMD, "no_leader")->command, "raftd doctor http://node2.test:8001   # ");
+}
+END_TEST
+
+/* Only node 4 takes part. Node 5 rejects its token, and the nodes of the list are stopped. */
+START_TEST(compose_starts_the_listed_nodes_with_a_warning_while_another_rejects) {
+    nobody_leads(2);
+    add_voter_like(0);
+    add_voter_like(2);
+    checkup->self = 4;
+    checkup->nodes[0].answered = false;
+    checkup->reach[3][4] = CHECKUP_TOKEN_REFUSED;
+    const char *command = find_under(SERVICE_COMPOSE, "no_leader")->command;
+    assert_begins(command, "docker compose up -d --no-recreate node1 node2 node3   # ");
+    says(command, "otherwise they form an empty cluster");
+}
+END_TEST
+
 /* Node 1 is a permanent learner, and has had no leader for a long time. Both voters are silent. */
 static void given_a_lone_learner(enum peers_failure failure) {
     nobody_leads(2);
@@ -372,6 +395,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, flags_stay_flags_beside_etcds_options);
     tcase_add_test(tcase, stopped_voters_are_no_choice_if_the_majority_needs_all);
     tcase_add_test(tcase, dead_voter_is_started_before_a_frozen_one_is_examined);
+    tcase_add_test(tcase, node_that_may_be_cut_off_gives_a_line_to_paste);
+    tcase_add_test(tcase, compose_starts_the_listed_nodes_with_a_warning_while_another_rejects);
     tcase_add_test(tcase, learner_without_voters_names_the_failover_to_the_standby);
     tcase_add_test(tcase, learner_is_no_standby_while_it_joins_or_a_voter_runs);
     tcase_add_test(tcase, container_without_a_host_name_is_probably_stopped);

@@ -1683,8 +1683,8 @@ START_TEST(bundle_recovers_the_newest_log_only_when_the_majority_may_be_lost) {
     nobody_leads(2);
     assert_lacks(advise_with_bundle("no_leader"), "raftd-node");
     checkup->leaderless_ms = CHECKUP_LOST_MS;
-    says(advise_with_bundle("no_leader"), "lost for good, on the machine of node 1: raftd-node recover   # ");
-    assert_begins(advise_with_bundle("no_leader"), "check whether node 2 has a leader: raftd doctor ");
+    says(advise_with_bundle("no_leader"), "lost for good, on the machine of node 1: raftd-node recover;");
+    assert_begins(advise_with_bundle("no_leader"), "raftd doctor ");
     assert_lacks(advise_with_bundle("no_leader"), "troubleshooting");
 
     given_a_healthy_cluster();
