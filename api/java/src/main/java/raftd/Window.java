@@ -53,8 +53,8 @@ final class Window {
     }
 
     /**
-     * The place of one write, which keeps it between its attempts. After a quick failure, which the link has not caused,
-     * the write gives it up, so that its retries hold up no other.
+     * The place of one write, which keeps it between its attempts. After a quick failure, which the link has not
+     * caused, the write gives it up, so that its retries hold up no other.
      */
     final class Place {
         private final double size;
