@@ -2,13 +2,15 @@
 
 import json
 import os
+import pty
 import re
+import subprocess
 import unittest
 from typing import Any
 
 import manual
 from distant_link import DistantLink, get_site_address
-from fleet import HOSTS, FleetTest, Writer
+from fleet import HOSTS, FleetTest, Writer, docker
 from harness import wait_for
 
 SECOND_REGION = ("standby", "standby2", "standby3")
@@ -205,6 +207,26 @@ class StandbyTest(FleetTest):
             for host in standby2 standby3; do ssh $host sudo systemctl disable --now raftd; done; raftd-bundle 5= 6=""")
         self.install(*HOSTS, "standby")
         self.finish_failback(lost)
+
+
+class CallOffTest(FleetTest):
+    def list_commands(self) -> list[str]:
+        return [line.split(None, 1)[1] for line in docker("top", self.desk.container, "-o", "pid,args").splitlines()[1:]]
+
+    def test_ctrl_c_ends_all_loops_of_step_1(self) -> None:
+        """Background jobs of a subshell ignore Ctrl-C. A loop that survived would stop its voter after the failover was called off."""
+        terminal, device = pty.openpty()
+        self.addCleanup(os.close, terminal)
+        self.addCleanup(os.close, device)
+        shell = subprocess.Popen(["docker", "exec", "-it", "--user", "ops", self.desk.container, "bash"], stdin=device, stdout=device, stderr=device)
+        self.addCleanup(shell.wait)
+        self.addCleanup(shell.kill)
+        wait_for(lambda: "bash" in self.list_commands(), "the shell runs")
+        os.write(terminal, find_block(FAIL_OVER, "disable").encode())
+        wait_for(lambda: self.list_commands().count("bash") >= 2 + len(HOSTS), "the subshell has a loop for each voter")
+        os.write(terminal, b"\x03")
+        wait_for(lambda: self.list_commands().count("bash") == 1, "only the shell is left")
+        self.assertEqual([command for command in self.list_commands() if command.startswith("ssh")], [])
 
 
 if __name__ == "__main__":
