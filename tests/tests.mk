@@ -44,6 +44,10 @@ $(asetcd_tests): LIBS += $(ASETCD_LIBS)
 
 # The API tests' harness scales the timeout of requests to other members with the tests' own timeouts.
 $(api_tests): ALL_LDFLAGS += -Wl,--wrap=peers_get,--wrap=peers_connect
+# This test stands in for a machine with a bundle.
+$(BUILD)/tests/unit/api/routes/settings_test: private ALL_LDFLAGS += -Wl,--wrap=service_detect_bundle,--wrap=bundle_record_read
+# This test observes how long the client waits.
+$(BUILD)/tests/unit/api/client/exchange_test: private ALL_LDFLAGS += -Wl,--wrap=curl_multi_poll
 
 # State machines that only tests load.
 $(eval $(call machine_library,tests/support/machines,tests/support/machines))

@@ -1,9 +1,11 @@
-/* The end of an exchange that the client abandons. */
+/* How an exchange waits for its response, and how it ends if the client abandons it. */
 #include "api/client/raftclient.h"
 
 #include "tests/support/check_main.h"
 
+#include <curl/curl.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <pthread.h>
 #include <signal.h>
@@ -74,8 +76,50 @@ START_TEST(an_abandoned_connection_is_reset_although_a_child_has_inherited_it) {
 }
 END_TEST
 
+/* A server that runs whenever the client is about to wait. It stops the client once the request has arrived. */
+static struct silent_server {
+    struct raftclient *client; /* NULL unless the test uses this server. */
+    int listener;
+    int connection;
+    int wait_ms; /* The timeout of the client's wait for the response. */
+} server;
+
+CURLMcode __real_curl_multi_poll(CURLM *multi, struct curl_waitfd *extra, unsigned count, int timeout_ms, int *out_ready);
+CURLMcode __wrap_curl_multi_poll(CURLM *multi, struct curl_waitfd *extra, unsigned count, int timeout_ms, int *out_ready);
+
+CURLMcode __wrap_curl_multi_poll(CURLM *multi, struct curl_waitfd *extra, unsigned count, int timeout_ms, int *out_ready) {
+    if (server.client != NULL) {
+        char request[4096];
+        server.connection = server.connection >= 0 ? server.connection : accept(server.listener, NULL, NULL);
+        if (server.connection >= 0 && recv(server.connection, request, sizeof request, MSG_DONTWAIT) > 0) {
+            server.wait_ms = timeout_ms;
+            raftclient_stop(server.client);
+        }
+    }
+    return __real_curl_multi_poll(multi, extra, count, timeout_ms, out_ready);
+}
+
+START_TEST(frequent_polling_ends_once_the_request_is_sent) {
+    char url[64];
+    const int listener = open_listener(url, sizeof url);
+    ck_assert_int_eq(fcntl(listener, F_SETFL, O_NONBLOCK), 0);
+    const struct raftclient_options options = {
+        .size = sizeof options, .use_keys = true, .only_given = true, .timeout_ms = 600000, .attempt_ms = 60000};
+    struct raftclient *client = raftclient_create(url, &options, NULL, 0);
+    server = (struct silent_server){.client = client, .listener = listener, .connection = -1};
+    propose(client);
+    server.client = NULL;
+    ck_assert_int_ge(server.wait_ms, 1000);
+
+    raftclient_destroy(client);
+    close(server.connection);
+    close(listener);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_abandoned_connection_is_reset_although_a_child_has_inherited_it);
+    tcase_add_test(tcase, frequent_polling_ends_once_the_request_is_sent);
 }
 
 CHECK_MAIN(add_tests)

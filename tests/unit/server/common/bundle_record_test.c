@@ -49,6 +49,12 @@ START_TEST(record_has_serial_hosts_and_time_of_installation) {
 }
 END_TEST
 
+START_TEST(first_serial_of_a_manifest_counts) {
+    ck_assert(read_record(MANIFEST "serial 5\n", NODES));
+    ck_assert_uint_eq(record.serial, 1799000000);
+}
+END_TEST
+
 START_TEST(damaged_record_counts_as_none) {
     static const char *const cases[][2] = {
         {NULL, NODES},
@@ -82,6 +88,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, record_has_serial_hosts_and_time_of_installation);
+    tcase_add_test(tcase, first_serial_of_a_manifest_counts);
     tcase_add_test(tcase, damaged_record_counts_as_none);
     tcase_add_test(tcase, list_holds_the_largest_cluster);
 }

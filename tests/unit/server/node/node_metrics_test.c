@@ -85,6 +85,32 @@ START_TEST(heartbeats_and_entries_are_told_apart_and_answers_from_failures) {
 }
 END_TEST
 
+enum { ONE_WAY_MS = 3 };
+
+static struct cluster_fate delay_message(void *context, size_t from, size_t to, enum message_kind kind, bool is_answer) {
+    (void)context, (void)from, (void)to, (void)kind, (void)is_answer;
+    return (struct cluster_fate){.delay_ms = ONE_WAY_MS};
+}
+
+static uint64_t read_cluster_clock_us(void *cluster) {
+    return ((const struct cluster *)cluster)->now_ms * 1000;
+}
+
+START_TEST(round_trip_is_the_time_from_request_to_response) {
+    struct cluster *cluster = cluster_create(3, 5);
+    const size_t leader = cluster_form(cluster);
+    cluster->fate = delay_message;
+    cluster_node(cluster, leader)->io.clock_us = read_cluster_clock_us;
+    cluster_node(cluster, leader)->io.clock_context = cluster;
+    cluster_run(cluster, 5 * HEARTBEAT_MS);
+    const struct node_metrics_peer *peer = peer_of(cluster, leader, cluster_other(cluster, leader));
+    const uint64_t count = answered(peer, NODE_METRICS_HEARTBEAT);
+    ck_assert_uint_gt(count, 0);
+    ck_assert_uint_eq(peer->round_trips[NODE_METRICS_HEARTBEAT].sum_us, count * 2 * ONE_WAY_MS * 1000);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(of_too_many_peers_one_who_is_no_member_goes_first) {
     struct cluster *cluster = cluster_create(3, 4);
     size_t leader = cluster_form(cluster);
@@ -116,6 +142,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, without_a_clock_nothing_is_measured);
     tcase_add_test(tcase, each_entry_is_measured_from_the_end_of_the_one_before);
     tcase_add_test(tcase, heartbeats_and_entries_are_told_apart_and_answers_from_failures);
+    tcase_add_test(tcase, round_trip_is_the_time_from_request_to_response);
     tcase_add_test(tcase, of_too_many_peers_one_who_is_no_member_goes_first);
     tcase_add_test(tcase, every_rpc_has_a_name_of_its_own);
 }

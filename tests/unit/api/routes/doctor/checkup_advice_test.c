@@ -48,6 +48,28 @@ START_TEST(stopped_voters_are_no_choice_if_the_majority_needs_all) {
 }
 END_TEST
 
+START_TEST(stopped_learner_is_not_started_for_a_majority) {
+    nobody_leads(0);
+    empty_disk(3);
+    silence_node_2(PEERS_REFUSED);
+    add_voter_like(1)->voter = false;
+    assert_begins(find_under(SERVICE_SYSTEMD, "no_leader")->command, "start node 2: ");
+}
+END_TEST
+
+START_TEST(stopped_voter_is_asked_for_its_leader_rather_than_one_that_waits) {
+    nobody_leads(0);
+    not_answered(2, "connection refused", PEERS_REFUSED);
+    strcpy(checkup->nodes[2].role, "waiting");
+    says(find_under(SERVICE_SYSTEMD, "no_leader")->command, "check whether node 2 has a leader");
+
+    nobody_leads(0);
+    strcpy(checkup->nodes[1].role, "waiting");
+    not_answered(3, "connection refused", PEERS_REFUSED);
+    says(find_under(SERVICE_SYSTEMD, "no_leader")->command, "check whether node 3 has a leader");
+}
+END_TEST
+
 START_TEST(dead_voter_is_started_before_a_frozen_one_is_examined) {
     nobody_leads(2);
     not_answered(2, "connection refused", PEERS_REFUSED);
@@ -128,6 +150,35 @@ START_TEST(learner_is_no_standby_while_it_joins_or_a_voter_runs) {
     given_a_lone_learner(PEERS_NO_ROUTE);
     checkup->reach[0][1] = CHECKUP_TOKEN_REFUSED;
     assert_lacks(find_under(SERVICE_SYSTEMD, "no_leader")->command, "standby");
+}
+END_TEST
+
+START_TEST(neither_a_removed_node_nor_a_waiting_voter_is_a_standby) {
+    remove_node_1(2);
+    ck_assert(!checkup_is_lone_standby(checkup));
+
+    nobody_leads(2);
+    strcpy(checkup->nodes[0].role, "waiting");
+    ck_assert(!checkup_is_lone_standby(checkup));
+}
+END_TEST
+
+START_TEST(follower_that_is_silent_at_its_url_may_advertise_a_wrong_one) {
+    silence_node_2(PEERS_REFUSED);
+    const struct checkup_finding *found = find_under(SERVICE_SYSTEMD, "member_silent");
+    says(found->problem, "node 2 follows the leader");
+    says(found->command, "give node 2 an --advertise address");
+}
+END_TEST
+
+START_TEST(all_data_is_saved_before_a_contradiction_is_resolved) {
+    checkup->nodes[2].contradicted_at = 7;
+    const struct checkup_finding *found = find_under(SERVICE_SYSTEMD, "contradicted");
+    ck_assert_uint_eq(found->node, 3);
+    says(found->evidence, "the logs differ at entry 7");
+    ck_assert_str_eq(found->steps[0].command.text, "raftctl --endpoints http://node3.test:8001 snapshot save FILE");
+    says(found->steps[0].remark, "the other nodes, too");
+    says(found->steps[1].words, "then choose a state");
 }
 END_TEST
 
@@ -321,6 +372,7 @@ START_TEST(bundle_gives_the_data_of_another_cluster_up_only_if_it_is_not_in_use)
     lose_contact(2);
     assert_begins(find_with_bundle("other_cluster")->command,
                   "if that data is old, on the machine of node 2: raftd-node join");
+    says(finding_of("other_cluster")->command, "otherwise correct the host name or port of http://node2.test:8001");
     checkup->nodes[1].reported_leader = 2;
     says(find_with_bundle("other_cluster")->command, "decide which one is in use before you give up any data");
 }
@@ -381,6 +433,20 @@ START_TEST(bundle_offers_a_restore_after_lost_files_only_without_a_majority) {
 }
 END_TEST
 
+START_TEST(bundle_verifies_the_backup_before_it_resets_the_nodes) {
+    checkup->nodes[2].files_deleted = true;
+    silence_node_2(PEERS_REFUSED);
+    const char *command = find_with_bundle("files_deleted")->command;
+    ck_assert_msg(matches(command, "for good.*raftd-node verify.*raftd-node reset.*raftd-node restore"), "%s", command);
+}
+END_TEST
+
+START_TEST(bundle_renews_certificates_without_a_restart) {
+    checkup->nodes[0].certificate_expires_s = checkup->now_s + 60;
+    says(find_with_bundle("certificate_expires")->command, "no node restarts");
+}
+END_TEST
+
 START_TEST(bundle_does_not_apply_beside_etcds_options) {
     checkup->nodes[0].certificate_expires_s = checkup->now_s + 60;
     says(find_with_bundle("certificate_expires")->command, "raftd-bundle");
@@ -394,11 +460,16 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, local_command_names_the_machine_to_run_it_on);
     tcase_add_test(tcase, flags_stay_flags_beside_etcds_options);
     tcase_add_test(tcase, stopped_voters_are_no_choice_if_the_majority_needs_all);
+    tcase_add_test(tcase, stopped_learner_is_not_started_for_a_majority);
+    tcase_add_test(tcase, stopped_voter_is_asked_for_its_leader_rather_than_one_that_waits);
     tcase_add_test(tcase, dead_voter_is_started_before_a_frozen_one_is_examined);
     tcase_add_test(tcase, node_that_may_be_cut_off_gives_a_line_to_paste);
     tcase_add_test(tcase, compose_starts_the_listed_nodes_with_a_warning_while_another_rejects);
     tcase_add_test(tcase, learner_without_voters_names_the_failover_to_the_standby);
     tcase_add_test(tcase, learner_is_no_standby_while_it_joins_or_a_voter_runs);
+    tcase_add_test(tcase, neither_a_removed_node_nor_a_waiting_voter_is_a_standby);
+    tcase_add_test(tcase, follower_that_is_silent_at_its_url_may_advertise_a_wrong_one);
+    tcase_add_test(tcase, all_data_is_saved_before_a_contradiction_is_resolved);
     tcase_add_test(tcase, container_without_a_host_name_is_probably_stopped);
     tcase_add_test(tcase, removed_node_reports_whether_a_member_responds);
     tcase_add_test(tcase, advice_for_a_lost_file_undoes_its_likely_cause);
@@ -421,6 +492,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, bundle_retires_a_removed_node_only_if_a_member_responds);
     tcase_add_test(tcase, bundle_offers_recovery_of_an_outdated_node_only_without_a_majority);
     tcase_add_test(tcase, bundle_offers_a_restore_after_lost_files_only_without_a_majority);
+    tcase_add_test(tcase, bundle_verifies_the_backup_before_it_resets_the_nodes);
+    tcase_add_test(tcase, bundle_renews_certificates_without_a_restart);
     tcase_add_test(tcase, bundle_does_not_apply_beside_etcds_options);
     tcase_add_test(tcase, link_is_the_cause_only_if_it_blocks_a_leader_of_this_cluster);
     tcase_add_test(tcase, two_clusters_serve_only_if_this_one_has_a_leader);

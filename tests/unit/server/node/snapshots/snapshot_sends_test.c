@@ -108,6 +108,44 @@ START_TEST(it_goes_on_from_what_is_stored_after_the_receivers_death) {
 }
 END_TEST
 
+/* Responds like a follower that has the whole file, and has not installed it yet. */
+static void report_whole_file(void *length, const struct member *member, size_t to, const struct message_answer *response) {
+    (void)member, (void)to;
+    if (response->kind == MESSAGE_INSTALL_SNAPSHOT) {
+        ((struct message_answer *)response)->install.stored = *(const uint64_t *)length;
+    }
+}
+
+static size_t count_lines_with(FILE *log, const char *part) {
+    char line[1024];
+    size_t count = 0;
+    rewind(log);
+    while (fgets(line, sizeof line, log) != NULL) {
+        count += strstr(line, part) != NULL ? 1 : 0;
+    }
+    return count;
+}
+
+START_TEST(start_of_a_transfer_is_logged_only_if_bytes_are_missing) {
+    const bool has_whole_file = _i == 1;
+    struct installing now = installing_begin(1);
+    struct node *leader = cluster_node(now.cluster, now.leader);
+    uint64_t length = snapshots_current(leader)->length;
+    FILE *log = tmpfile();
+    ck_assert_ptr_nonnull(log);
+    const struct diagnostics diagnostics = {.descriptor = fileno(log), .level = DIAGNOSTICS_INFO};
+    leader->io.diagnostics = &diagnostics;
+    now.cluster->network_ms = 2;
+    now.cluster->replied = has_whole_file ? report_whole_file : NULL;
+    now.cluster->replied_context = &length;
+    cluster_start(now.cluster, now.sleeper);
+    installing_until_stored(now, length / 2);
+    cluster_destroy(now.cluster);
+    ck_assert_uint_eq(count_lines_with(log, "the follower has "), has_whole_file ? 0 : 1);
+    fclose(log);
+}
+END_TEST
+
 START_TEST(another_leader_goes_on_with_what_it_has) {
     struct installing now = installing_begin(5);
     now.cluster->network_ms = 2;
@@ -399,6 +437,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, heartbeats_and_the_log_go_on_beside_it);
     tcase_add_test(tcase, a_piece_has_ten_seconds_to_be_answered_and_is_then_sent_again);
     tcase_add_test(tcase, it_goes_on_from_what_is_stored_after_the_receivers_death);
+    tcase_add_loop_test(tcase, start_of_a_transfer_is_logged_only_if_bytes_are_missing, 0, 2);
     tcase_add_test(tcase, another_leader_goes_on_with_what_it_has);
     tcase_add_test(tcase, the_log_after_a_snapshot_on_its_way_is_kept_and_then_is_not);
     tcase_add_test(tcase, for_who_falls_silent_nothing_is_kept_for_ever);
