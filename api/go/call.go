@@ -136,7 +136,7 @@ func (c call) repeat(req *request, p *place, result any) (*response, error) {
 		}
 		began := time.Now()
 		resp, f := c.try(req, a, result)
-		p.recordAttempt(time.Since(began), f == nil)
+		p.recordAttempt(began, time.Now(), f == nil)
 		if f == nil {
 			return resp, nil
 		}

@@ -1,8 +1,12 @@
 """Limits the bytes of large writes in progress to what the link carries in about a second.
 
-If more shared a slow link, all would time out together, and begin again. The clients for JavaScript and Go have the same rules.
+If more shared a slow link, all would time out together, and begin again. The other clients have the same rules.
+
+A late response looks like a full link until more is sent. So as long as a higher limit makes no attempt slower than the shortest recent
+one, the limit rises on trial. If an attempt then fails, the limit falls back, and trials pause.
 """
 
+import math
 import threading
 import time
 from collections.abc import Iterator
@@ -15,6 +19,10 @@ from ._scope import Scope
 LARGE_WRITE = 16 * 1024  # Bytes. A write up to this size is not limited.
 INITIAL_LIMIT = 1024 * 1024  # Bytes.
 TARGET_DURATION = 1.0  # Seconds: half of a first attempt.
+FIRST_SILENCE = 2.5  # Seconds after which the client abandons a first attempt.
+TOLERANCE = 0.25  # Seconds by which an attempt may exceed the shortest, and still count as no slower.
+SHORTEST_LIFETIME = 5.0  # Seconds for which an attempt is recent.
+TRIAL_PAUSE = 60.0  # Seconds.
 
 
 def _compute_change(size: int, duration: float, target: float) -> float:
@@ -28,6 +36,10 @@ class Window:
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._limit: float = INITIAL_LIMIT
+        self._shortest = 0.0  # The duration of the shortest recent success.
+        self._shortest_ended = -math.inf
+        self._fallback: float | None = None  # The limit before the trial, if one has begun.
+        self._trial_failed = -math.inf
         self._places: list[Place] = []
         self._mutex = threading.RLock()
 
@@ -53,22 +65,45 @@ class Window:
         scope.raise_if_cancelled()
         return waiting.cancelled
 
-    def adjust_limit(self, size: int, duration: float, succeeded: bool) -> None:
-        """Records an attempt.
-
-        The round trip may be long although the link is not full. So only failures lead below the initial limit, and from there it
-        recovers as long as writes take less than a whole first attempt.
-        """
+    def adjust_limit(self, size: int, duration: float, succeeded: bool, now: float) -> None:
+        """Records an attempt that has just ended."""
         with self._mutex:
             demand = sum(place.size for place in self._places)
-            if not succeeded:
-                if duration >= TARGET_DURATION:
-                    self._limit = max(min(self._limit, demand) - size, 0)
-            elif self._limit < INITIAL_LIMIT:
-                self._limit += max(_compute_change(size, duration, 2 * TARGET_DURATION), 0)
-            elif duration >= TARGET_DURATION or demand > self._limit:
-                self._limit = max(self._limit + _compute_change(size, duration, TARGET_DURATION), INITIAL_LIMIT)
+            if succeeded:
+                self._record_success(size, duration, demand, now)
+            elif duration >= TARGET_DURATION:
+                self._record_slow_failure(size, duration, demand, now)
             self._wake_admitted()
+
+    def _record_success(self, size: int, duration: float, demand: int, now: float) -> None:
+        """Only failures lead below the initial limit. From there it recovers as long as writes take less than a whole first attempt.
+
+        If only retries last long enough for a response, doubling would be too slow. So that trial admits all writes at once.
+        """
+        if duration < self._shortest or now - self._shortest_ended > SHORTEST_LIFETIME:
+            self._shortest, self._shortest_ended = duration, now
+        recovering = self._limit < INITIAL_LIMIT
+        late = duration >= (FIRST_SILENCE if recovering else TARGET_DURATION / 2)
+        no_slower = duration < self._shortest + TOLERANCE
+        if late and no_slower and demand > self._limit and now - self._trial_failed > TRIAL_PAUSE:
+            if self._fallback is None:
+                self._fallback = self._limit
+            self._limit = demand if recovering else self._limit + size
+        elif recovering:
+            self._limit += max(_compute_change(size, duration, 2 * TARGET_DURATION), 0)
+        elif duration >= TARGET_DURATION or demand > self._limit:
+            self._limit = max(self._limit + _compute_change(size, duration, TARGET_DURATION), INITIAL_LIMIT)
+
+    def _record_slow_failure(self, size: int, duration: float, demand: int, now: float) -> None:
+        """Ignores an attempt that was too short for any response, and the other attempts of a trial that has failed."""
+        if duration < self._shortest or now - duration < self._trial_failed:
+            return
+        self._shortest, self._shortest_ended = 0, -math.inf
+        if self._fallback is None:
+            self._limit = max(min(self._limit, demand) - size, 0)
+        else:
+            self._limit = min(self._limit, self._fallback)
+            self._fallback, self._trial_failed = None, now
 
     def _wake_admitted(self) -> None:
         end = 0
@@ -105,8 +140,9 @@ class Place:
             yield
             succeeded = True
         finally:
-            duration = time.monotonic() - began
-            self._window.adjust_limit(self.size, duration, succeeded)
+            now = time.monotonic()
+            duration = now - began
+            self._window.adjust_limit(self.size, duration, succeeded, now)
             if not succeeded and duration < TARGET_DURATION:
                 self._window.remove(self)
 

@@ -21,27 +21,47 @@ class LimitTest(unittest.TestCase):
         for writes, attempts, admitted in [
             (20, [], 8),
             (20, [(8, 0.01, True)], 16),
-            (20, [(9, 0.8, True)], 10),
+            (20, [(1, 0.4, True), (9, 0.8, True)], 11),
             (8, [(8, 0.01, True)], 8),
             (20, [(8, 0.01, False)], 8),
             (20, [(8, 0.01, True), (8, 2, True)], 12),
-            (20, [(8, 2, True)], 8),
-            (20, [(3, 2, False), (1, 2, True)], 5),
+            (20, [(1, 0.01, True), (8, 2, True)], 8),
+            (20, [(3, 2, False)], 5),
             (4, [(1, 2, False)], 3),
             (20, [(20, 2, False)], 1),
             (20, [(20, 2, False), (2, 0.01, True)], 2),
             (20, [(20, 2, False), (9, 1.25, True)], 5),
-            (20, [(20, 2, False), (9, 0.9, True)], 8),
-            (20, [(3, 2, False), (9, 4, True)], 5),
+            (20, [(20, 2, False), (8, 0.9, True)], 8),
+            (20, [(3, 2, False), (1, 1.9, True), (9, 3, True)], 5),
+            # A trial goes on while writes wait and attempts get no slower.
+            (20, [(9, 0.8, True)], 17),
+            (8, [(8, 1.2, True)], 8),
+            (20, [(4, 1.2, True), (4, 1.4, True)], 16),
+            (20, [(4, 1.2, True), (4, 1.6, True)], 10),
+            (20, [(1, 1.6, True), (3, 1.2, True), (4, 1.6, True)], 10),
+            (20, [(1, 0.01, True), (0, 5, True), (4, 1.2, True)], 13),
+            # After a failed trial, the limit falls back, and the next trial has to wait.
+            (20, [(8, 1.2, True), (16, 2.5, False)], 8),
+            (20, [(8, 1.2, True), (16, 2.5, False), (3, 2.5, False)], 5),
+            (20, [(8, 1.2, True), (16, 2.5, False), (8, 1.2, True)], 8),
+            (20, [(8, 1.2, True), (16, 2.5, False), (0, 60, True), (8, 1.2, True)], 16),
+            (20, [(8, 0.01, True), (0, 5, True), (1, 1, True), (11, 2, True), (1, 2.5, False)], 11),
+            # Responses take longer than a first attempt.
+            (20, [(20, 2, False), (1, 2.4, True)], 1),
+            (20, [(1, 0.01, True), (20, 2, False), (1, 2.6, True)], 20),
+            (20, [(20, 2.5, False), (1, 3, True), (20, 2.5, False)], 20),
+            (20, [(20, 2.5, False), (1, 3, True), (20, 5, False), (1, 3, True)], 1),
         ]:
             with self.subTest(writes=writes, attempts=attempts):
                 window = Window(ThreadRuntime())
                 places = [Place(window, EIGHTH) for _ in range(20)]
                 for place in places[:writes]:
                     window.add(place)
+                now = 0.0
                 for number, seconds, succeeded in attempts:
+                    now += 0.001 + seconds  # Each group begins just after the last has ended.
                     for _ in range(number):
-                        window.adjust_limit(EIGHTH, seconds, succeeded)
+                        window.adjust_limit(EIGHTH, seconds, succeeded, now)
                 for place in places[writes:]:
                     window.add(place)
                 self.assertEqual(sum(run_blocking(window.wait(place, 0, Scope())) for place in places), admitted)

@@ -15,25 +15,45 @@ export const tests = {
     for (const [writes, attempts, admitted] of [
       [20, [], 8],
       [20, [[8, 10, true]], 16],
-      [20, [[9, 800, true]], 10],
+      [20, [[1, 400, true], [9, 800, true]], 11],
       [8, [[8, 10, true]], 8],
       [20, [[8, 10, false]], 8],
       [20, [[8, 10, true], [8, 2000, true]], 12],
-      [20, [[8, 2000, true]], 8],
-      [20, [[3, 2000, false], [1, 2000, true]], 5],
+      [20, [[1, 10, true], [8, 2000, true]], 8],
+      [20, [[3, 2000, false]], 5],
       [4, [[1, 2000, false]], 3],
       [20, [[20, 2000, false]], 1],
       [20, [[20, 2000, false], [2, 10, true]], 2],
       [20, [[20, 2000, false], [9, 1250, true]], 5],
-      [20, [[20, 2000, false], [9, 900, true]], 8],
-      [20, [[3, 2000, false], [9, 4000, true]], 5],
+      [20, [[20, 2000, false], [8, 900, true]], 8],
+      [20, [[3, 2000, false], [1, 1900, true], [9, 3000, true]], 5],
+      // A trial goes on while writes wait and attempts get no slower.
+      [20, [[9, 800, true]], 17],
+      [8, [[8, 1200, true]], 8],
+      [20, [[4, 1200, true], [4, 1400, true]], 16],
+      [20, [[4, 1200, true], [4, 1600, true]], 10],
+      [20, [[1, 1600, true], [3, 1200, true], [4, 1600, true]], 10],
+      [20, [[1, 10, true], [0, 5000, true], [4, 1200, true]], 13],
+      // After a failed trial, the limit falls back, and the next trial has to wait.
+      [20, [[8, 1200, true], [16, 2500, false]], 8],
+      [20, [[8, 1200, true], [16, 2500, false], [3, 2500, false]], 5],
+      [20, [[8, 1200, true], [16, 2500, false], [8, 1200, true]], 8],
+      [20, [[8, 1200, true], [16, 2500, false], [0, 60000, true], [8, 1200, true]], 16],
+      [20, [[8, 10, true], [0, 5000, true], [1, 1000, true], [11, 2000, true], [1, 2500, false]], 11],
+      // Responses take longer than a first attempt.
+      [20, [[20, 2000, false], [1, 2400, true]], 1],
+      [20, [[1, 10, true], [20, 2000, false], [1, 2600, true]], 20],
+      [20, [[20, 2500, false], [1, 3000, true], [20, 2500, false]], 20],
+      [20, [[20, 2500, false], [1, 3000, true], [20, 5000, false], [1, 3000, true]], 1],
     ]) {
       const sendWindow = new SendWindow();
       const places = Array.from({ length: 20 }, () => ({ size: EIGHTH }));
       const admit = (count) => repeat(count, (i) => sendWindow.wait(places[i], 0, signal));
       await admit(writes);
+      let nowMs = 0;
       for (const [number, ms, hasSucceeded] of attempts) {
-        for (let i = 0; i < number; i++) sendWindow.adjustLimit(EIGHTH, ms, hasSucceeded);
+        nowMs += 1 + ms; // Each group begins just after the last has ended.
+        for (let i = 0; i < number; i++) sendWindow.adjustLimit(EIGHTH, ms, hasSucceeded, nowMs);
       }
       equal([attempts, (await admit(20)).filter(Boolean).length], [attempts, admitted]);
     }

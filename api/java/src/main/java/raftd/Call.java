@@ -185,7 +185,7 @@ final class Call {
             response = exchange(request, attempt);
             return response;
         } finally {
-            place.recordAttempt(stopwatch.elapsed(), response != null);
+            place.recordAttempt(stopwatch.elapsed(), response != null, System.nanoTime());
         }
     }
 

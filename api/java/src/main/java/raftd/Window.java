@@ -9,6 +9,10 @@ import java.util.concurrent.CountDownLatch;
  * Limits the bytes of large writes in progress to what the link carries in about a second. If more shared a slow link,
  * all would time out together, and begin again. The other clients have the same rules.
  *
+ * <p>A late response looks like a full link until more is sent. So as long as a higher limit makes no attempt slower
+ * than the shortest recent one, the limit rises on trial. If an attempt then fails, the limit falls back, and trials
+ * pause.
+ *
  * <p>The oldest write may begin an attempt, and so may those that end within the limit.
  */
 final class Window {
@@ -18,10 +22,21 @@ final class Window {
     static final int INITIAL_LIMIT = 1 << 20;
 
     private static final double TARGET_SECONDS = 1; // Half of a first attempt.
+    private static final double FIRST_SILENCE_SECONDS = 2.5; // After this, the client abandons a first attempt.
+    private static final double TOLERANCE_SECONDS = 0.25; // An attempt so much longer than the shortest is no slower.
+    private static final double SHORTEST_LIFETIME_SECONDS = 5; // How long an attempt is recent.
+    private static final double TRIAL_PAUSE_SECONDS = 60;
 
     private final Set<Place> places = new LinkedHashSet<>(); // The oldest first. Guarded by this.
     private double limit = INITIAL_LIMIT; // In bytes. Guarded by this.
     private double demand; // The sum of the places' sizes. Guarded by this.
+
+    // These are also guarded by this. Their times are in seconds.
+    private double shortest; // The duration of the shortest recent success.
+    private double shortestEnded = Double.NEGATIVE_INFINITY;
+    private boolean isOnTrial;
+    private double fallback; // The limit before the trial.
+    private double trialFailed = Double.NEGATIVE_INFINITY;
 
     /** Returns the last place, which the caller must leave. */
     synchronized Place join(int size) {
@@ -78,23 +93,64 @@ final class Window {
             }
         }
 
-        /**
-         * Adjusts the limit. The round trip may be long although the link is not full. So only failures lead below the
-         * initial limit, and from there it recovers as long as writes take less than a whole first attempt.
-         */
-        void recordAttempt(Duration duration, boolean succeeded) {
+        /** Adjusts the limit after an attempt that has ended at this reading of {@link System#nanoTime}. */
+        void recordAttempt(Duration duration, boolean succeeded, long nowNanos) {
             double seconds = duration.toNanos() / 1e9;
+            double now = nowNanos / 1e9;
             synchronized (Window.this) {
-                if (!succeeded && seconds < TARGET_SECONDS) {
+                if (succeeded) {
+                    recordSuccess(seconds, now);
+                } else if (seconds < TARGET_SECONDS) {
                     leave();
-                } else if (!succeeded) {
-                    limit = Math.max(Math.min(limit, demand) - size, 0);
-                } else if (limit < INITIAL_LIMIT) {
-                    limit += Math.max(computeGrowth(seconds, 2 * TARGET_SECONDS), 0);
-                } else if (seconds >= TARGET_SECONDS || demand > limit) {
-                    limit = Math.max(limit + computeGrowth(seconds, TARGET_SECONDS), INITIAL_LIMIT);
+                } else {
+                    recordSlowFailure(seconds, now);
                 }
                 wakeAdmitted();
+            }
+        }
+
+        /**
+         * Only failures lead below the initial limit. From there it recovers as long as writes take less than a whole
+         * first attempt. If only retries last long enough for a response, doubling would be too slow. So that
+         * trial admits all writes at once. The caller holds the window's monitor.
+         */
+        private void recordSuccess(double seconds, double now) {
+            if (seconds < shortest || now - shortestEnded > SHORTEST_LIFETIME_SECONDS) {
+                shortest = seconds;
+                shortestEnded = now;
+            }
+            boolean isRecovering = limit < INITIAL_LIMIT;
+            boolean isLate = seconds >= (isRecovering ? FIRST_SILENCE_SECONDS : TARGET_SECONDS / 2);
+            boolean isNoSlower = seconds < shortest + TOLERANCE_SECONDS;
+            if (isLate && isNoSlower && demand > limit && now - trialFailed > TRIAL_PAUSE_SECONDS) {
+                if (!isOnTrial) {
+                    isOnTrial = true;
+                    fallback = limit;
+                }
+                limit = isRecovering ? demand : limit + size;
+            } else if (isRecovering) {
+                limit += Math.max(computeGrowth(seconds, 2 * TARGET_SECONDS), 0);
+            } else if (seconds >= TARGET_SECONDS || demand > limit) {
+                limit = Math.max(limit + computeGrowth(seconds, TARGET_SECONDS), INITIAL_LIMIT);
+            }
+        }
+
+        /**
+         * Ignores an attempt that was too short for any response, and the other attempts of a trial that has failed.
+         * The caller holds the window's monitor.
+         */
+        private void recordSlowFailure(double seconds, double now) {
+            if (seconds < shortest || now - seconds < trialFailed) {
+                return;
+            }
+            shortest = 0;
+            shortestEnded = Double.NEGATIVE_INFINITY;
+            if (isOnTrial) {
+                limit = Math.min(limit, fallback);
+                isOnTrial = false;
+                trialFailed = now;
+            } else {
+                limit = Math.max(Math.min(limit, demand) - size, 0);
             }
         }
 
