@@ -112,7 +112,7 @@ static void advise_standby(const struct checkup *checkup, struct checkup_finding
                 checkup_label(checkup, checkup->self).text);
     checkup_add_step(found, STEP_PLAIN, checkup_doctor_command(checkup, voter->id, checkup_client_url(voter)),
                      "find out from another network whether the voters are really gone");
-    checkup_remark(found, "silence decides nothing: look at their machines, too");
+    checkup_remark(found, "a broken link looks the same, so check their machines");
     checkup_add_text(found, "if they run, repair the link, and this node catches up by itself");
     checkup_add_text(found, "if they are stopped, start them with their data");
     checkup_add_text(found, "only if they are gone for good: " STANDBY_DOCS);

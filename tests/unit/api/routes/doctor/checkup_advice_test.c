@@ -121,7 +121,7 @@ static void given_a_lone_learner(enum peers_failure failure) {
 
 static void assert_names_the_failover_last(const struct checkup_finding *found) {
     says(found->steps[0].words, "whether the voters are really gone");
-    says(found->steps[0].remark, "silence decides nothing");
+    says(found->steps[0].remark, "a broken link looks the same");
     ck_assert_str_eq(found->steps[found->step_count - 1].words,
                      "only if they are gone for good: docs/standby.md, \"Fail over to the standby\"");
     assert_lacks(found->command, "recover");
