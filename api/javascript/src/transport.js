@@ -174,15 +174,15 @@ export class Transport {
     const suspects = new Set();
     for (;;) {
       signal.throwIfAborted();
-      const durationMs = startStopwatch();
+      const beganMs = performance.now(); // The window's clock. A jump of the wall clock says nothing about the link.
       try {
         const success = await this.#postOnce(call, retry);
-        if (place) this.#window.adjustLimit(place.size, durationMs(), true);
+        if (place) this.#window.adjustLimit(place.size, performance.now() - beganMs, true);
         suspects.delete(retry.url);
         for (const url of suspects) this.monitor.abortStreams(url);
         return success;
       } catch (thrown) {
-        if (place) this.#window.recordFailure(place, durationMs());
+        if (place) this.#window.recordFailure(place, performance.now() - beganMs);
         const failure = classifyException(retry.url, thrown);
         if (failure.isRecorded || (call.isQuery && !(failure.error instanceof Unavailable))) return failure.error;
         call.isUnknown ||= failure.isUnknown;

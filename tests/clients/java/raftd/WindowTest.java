@@ -56,13 +56,13 @@ class WindowTest {
     })
     void limitFollowsTheAttempts(int writes, String attempts, int admitted) {
         fill(writes);
-        Duration now = Duration.ZERO;
+        Duration ended = Duration.ZERO;
         for (String group : attempts.split(" ")) {
             String[] parts = group.split(":");
-            Duration duration = Duration.ofMillis(Long.parseLong(parts[1]));
-            now = now.plusMillis(1).plus(duration); // Each group begins just after the last has ended.
+            Duration began = ended.plusMillis(1); // Each group begins just after the last has ended.
+            ended = began.plusMillis(Long.parseLong(parts[1]));
             for (int i = 0; i < Integer.parseInt(parts[0]); i++) {
-                places.get(0).recordAttempt(duration, parts[2].equals("ok"), now.toNanos());
+                places.get(0).recordAttempt(began.toNanos(), ended.toNanos(), parts[2].equals("ok"));
             }
         }
         fill(BURST);

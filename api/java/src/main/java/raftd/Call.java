@@ -179,13 +179,13 @@ final class Call {
     }
 
     private Response measure(Request request, Attempt attempt, Window.Place place) throws Failure {
-        Stopwatch stopwatch = Stopwatch.start();
+        long beganNanos = System.nanoTime();
         Response response = null;
         try {
             response = exchange(request, attempt);
             return response;
         } finally {
-            place.recordAttempt(stopwatch.elapsed(), response != null, System.nanoTime());
+            place.recordAttempt(beganNanos, System.nanoTime(), response != null);
         }
     }
 

@@ -93,10 +93,10 @@ final class Window {
             }
         }
 
-        /** Adjusts the limit after an attempt that has ended at this reading of {@link System#nanoTime}. */
-        void recordAttempt(Duration duration, boolean succeeded, long nowNanos) {
-            double seconds = duration.toNanos() / 1e9;
-            double now = nowNanos / 1e9;
+        /** Adjusts the limit after an attempt between these readings of {@link System#nanoTime}. */
+        void recordAttempt(long beganNanos, long endedNanos, boolean succeeded) {
+            double seconds = (endedNanos - beganNanos) / 1e9;
+            double now = endedNanos / 1e9;
             synchronized (Window.this) {
                 if (succeeded) {
                     recordSuccess(seconds, now);
