@@ -33,7 +33,8 @@ class LoopsTest(unittest.TestCase):
         for name, text in {"ssh": SSH, "raftd-bundle": "#!/bin/sh\n", "rclone": "#!/bin/sh\n"}.items():
             (self.folder / name).write_text(text)
             (self.folder / name).chmod(0o755)
-        for name in "node1.bundle node2.bundle node3.bundle node4.bundle db3.bundle raftd.snapshot trusted.pem".split():
+        hosts = "node1 node2 node3 node4 db3 standby standby2 standby3".split()
+        for name in [*(f"{host}.bundle" for host in hosts), "raftd.snapshot", "trusted.pem"]:
             (self.folder / name).touch()
 
     def type_block(self, shell: list[str], block: str, failing: str) -> tuple[list[str], list[str]]:
@@ -51,8 +52,9 @@ class LoopsTest(unittest.TestCase):
             for block in blocks:
                 with self.subTest(shell=shell[0], block=block):
                     self.assertEqual(self.type_block(shell, block, "^nothing")[0], ["status 0"])
-                    output, calls = self.type_block(shell, block, "^node2 ")
-                    self.assertEqual(output, ["FAILED: node2", "status 1"])
+                    host = "node2" if "node2" in block else "standby2"
+                    output, calls = self.type_block(shell, block, f"^{host} ")
+                    self.assertEqual(output, [f"FAILED: {host}", "status 1"])
                     self.assertNotRegex("\n".join(calls), "(node4|db3) .*install|restore")
 
     def test_a_revocation_reaches_the_other_hosts(self) -> None:
