@@ -10,7 +10,7 @@ enum findings_form {
     FINDINGS_FULL      /* For scripts too, so its layout never changes: each cure is one line. */
 };
 
-/* Returns the path to request. A user who wants the response itself gets it without the steps. */
+/* Returns the path to request. With --json, the response is printed unchanged, so it has no steps. */
 const char *findings_choose_path(bool wants_json);
 /* Returns the full form unless `out` is a terminal. */
 enum findings_form findings_choose_form(FILE *out, bool wants_evidence);

@@ -174,7 +174,7 @@ export class Transport {
     const suspects = new Set();
     for (;;) {
       signal.throwIfAborted();
-      const beganMs = performance.now(); // The window's clock. A jump of the wall clock says nothing about the link.
+      const beganMs = performance.now(); // Monotonic, so that a jump of the wall clock does not change the window.
       try {
         const success = await this.#postOnce(call, retry);
         if (place) this.#window.adjustLimit(place.size, performance.now() - beganMs, true);

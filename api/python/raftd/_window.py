@@ -2,7 +2,7 @@
 
 If more shared a slow link, all would time out together, and begin again. The other clients have the same rules.
 
-A late response looks like a full link until more is sent. So as long as a higher limit makes no attempt slower than the shortest recent
+A late response resembles a full link until more is sent. So as long as a higher limit makes no attempt slower than the shortest recent
 one, the limit rises on trial. If an attempt then fails, the limit falls back, and trials pause.
 """
 
