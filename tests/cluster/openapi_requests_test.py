@@ -25,6 +25,7 @@ MACHINES = {  # A command and a query.
     effects_service.ARGUMENT: ({"put": {"a": 1}}, {}),
 }
 NO_BODY = ()
+SAMPLED_PATHS = ("/v1/status", "/v1/cluster", "/v1/events")  # With each of the node's samples, their lists grow and nulls become numbers.
 RELEASED_DEFAULTS = {"timeout": "5s", "limit": 100}  # Clients that were generated from earlier documents still send these.
 
 
@@ -95,7 +96,7 @@ def observe(node: Node, request: Request) -> tuple[Any, ...]:
     response = node.ask(request.method, request.target, None if request.body is NO_BODY else json.dumps(request.body), request.headers)
     is_volatile = request.method == "GET" and request.target.startswith(("/v1/snapshot", "/v1/doctor", "/v1/log"))
     headers = [response.headers[name] for name in ("Content-Type", "Raft-Ignored", "Raft-Consistency")]
-    if request.target.startswith("/v1/events"):  # Its lists grow each second.
+    if request.target.startswith(SAMPLED_PATHS):
         is_indented = b"\n " in response.body
         return response.status, *headers, list(response.json()), is_indented
     return response.status, *headers, None if is_volatile else re.sub(rb"\d+", b"0", response.body)
