@@ -141,7 +141,8 @@ class Writer:
         """Waits for further writes, and returns the acknowledged keys that the cluster lacks."""
         self.wait_for_progress()
         acknowledged = self.list_acknowledged()
-        return acknowledged - {json.loads(line)["key"] for line in self.desk.run("raftctl export written/ 2>/dev/null").splitlines()}
+        self.desk.run("raftctl export written/ >~/exported")
+        return acknowledged - {json.loads(line)["key"] for line in self.desk.read("~/exported").splitlines()}
 
 
 class FleetTest(unittest.TestCase):
