@@ -104,7 +104,8 @@ func (c call) send(req *request, result any) (*response, error) {
 	if c.queue != c.client.largeWrites {
 		return c.repeat(req, nil, result)
 	}
-	p := c.client.window.join(len(req.body))
+	timeout := c.budget.start.age() + c.budget.leftWithin(c.scope.ctx)
+	p := c.client.window.join(len(req.body), timeout)
 	defer p.leave()
 	if !p.await(c.scope, c.budget.left()) {
 		return nil, c.explainEndInQueue()
@@ -136,7 +137,7 @@ func (c call) repeat(req *request, p *place, result any) (*response, error) {
 		}
 		began := time.Now()
 		resp, f := c.try(req, a, result)
-		p.recordAttempt(began, time.Now(), f == nil)
+		p.recordAttempt(time.Since(began), f == nil)
 		if f == nil {
 			return resp, nil
 		}

@@ -40,6 +40,14 @@ func (b budget) left() time.Duration {
 	return b.timeout - b.start.age()
 }
 
+// leftWithin returns the time until the budget or the context runs out.
+func (b budget) leftWithin(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return shorter(b.left(), time.Until(deadline))
+	}
+	return b.left()
+}
+
 // An attempt is one request to one node.
 type attempt struct {
 	node    *node
@@ -70,12 +78,8 @@ func newRetry(s scope, p *pool, b budget, fixedTimeout time.Duration) retry {
 	return r
 }
 
-// left returns the time until the budget or the context runs out.
 func (r *retry) left() time.Duration {
-	if deadline, ok := r.scope.ctx.Deadline(); ok {
-		return shorter(r.budget.left(), time.Until(deadline))
-	}
-	return r.budget.left()
+	return r.budget.leftWithin(r.scope.ctx)
 }
 
 // next returns the next attempt, or the error that ends the call.

@@ -11,6 +11,25 @@ import (
 // largeValue makes a write of which two exceed the initial limit.
 var largeValue = strings.Repeat("x", initialLimit*2/3)
 
+// joinMany returns places of which eight fill the initial limit.
+func joinMany(w *window, count int) []*place {
+	places := make([]*place, count)
+	for i := range places {
+		places[i] = w.join(initialLimit/8, 10*time.Minute)
+	}
+	return places
+}
+
+func countAdmitted(places []*place) int {
+	admitted := 0
+	for _, p := range places {
+		if p.await(scope{ctx, newTrigger()}, 0) {
+			admitted++
+		}
+	}
+	return admitted
+}
+
 func TestLimitFollowsTheAttempts(t *testing.T) {
 	type attempts struct {
 		number    int
@@ -24,62 +43,52 @@ func TestLimitFollowsTheAttempts(t *testing.T) {
 	}{
 		{20, nil, 8},
 		{20, []attempts{{8, 10, true}}, 16},
-		{20, []attempts{{1, 400, true}, {9, 800, true}}, 11},
+		{20, []attempts{{8, 990, true}}, 16},
 		{8, []attempts{{8, 10, true}}, 8},
 		{20, []attempts{{8, 10, false}}, 8},
-		{20, []attempts{{8, 10, true}, {8, 2000, true}}, 12},
-		{20, []attempts{{1, 10, true}, {8, 2000, true}}, 8},
+		{20, []attempts{{8, 1000, true}}, 6},
+		{20, []attempts{{8, 1500, true}}, 4},
+		{20, []attempts{{8, 10, true}, {8, 3000, true}}, 10},
 		{20, []attempts{{3, 2000, false}}, 5},
 		{4, []attempts{{1, 2000, false}}, 3},
 		{20, []attempts{{20, 2000, false}}, 1},
 		{20, []attempts{{20, 2000, false}, {2, 10, true}}, 2},
-		{20, []attempts{{20, 2000, false}, {9, 1250, true}}, 5},
-		{20, []attempts{{20, 2000, false}, {8, 900, true}}, 8},
-		{20, []attempts{{3, 2000, false}, {1, 1900, true}, {9, 3000, true}}, 5},
-		// A trial goes on while writes wait and attempts get no slower.
-		{20, []attempts{{9, 800, true}}, 17},
-		{8, []attempts{{8, 1200, true}}, 8},
-		{20, []attempts{{4, 1200, true}, {4, 1400, true}}, 16},
-		{20, []attempts{{4, 1200, true}, {4, 1600, true}}, 10},
-		{20, []attempts{{1, 1600, true}, {3, 1200, true}, {4, 1600, true}}, 10},
-		{20, []attempts{{1, 10, true}, {0, 5000, true}, {4, 1200, true}}, 13},
-		// After a failed trial, the limit falls back, and the next trial has to wait.
-		{20, []attempts{{8, 1200, true}, {16, 2500, false}}, 8},
-		{20, []attempts{{8, 1200, true}, {16, 2500, false}, {3, 2500, false}}, 5},
-		{20, []attempts{{8, 1200, true}, {16, 2500, false}, {8, 1200, true}}, 8},
-		{20, []attempts{{8, 1200, true}, {16, 2500, false}, {0, 60000, true}, {8, 1200, true}}, 16},
-		{20, []attempts{{8, 10, true}, {0, 5000, true}, {1, 1000, true}, {11, 2000, true}, {1, 2500, false}}, 11},
-		// Responses take longer than a first attempt.
-		{20, []attempts{{20, 2000, false}, {1, 2400, true}}, 1},
-		{20, []attempts{{1, 10, true}, {20, 2000, false}, {1, 2600, true}}, 20},
-		{20, []attempts{{20, 2500, false}, {1, 3000, true}, {20, 2500, false}}, 20},
-		{20, []attempts{{20, 2500, false}, {1, 3000, true}, {20, 5000, false}, {1, 3000, true}}, 1},
+		// All writes begin once no attempt has been prompt for a sixth of their timeout.
+		{20, []attempts{{1, 90000, false}}, 7},
+		{20, []attempts{{1, 101000, false}}, 20},
+		{20, []attempts{{1, 51000, true}, {1, 50000, false}}, 20},
+		{20, []attempts{{1, 101000, false}, {1, 10, false}}, 20},
+		{20, []attempts{{1, 101000, false}, {1, 10, true}, {1, 90000, false}}, 7},
 	} {
 		w := newWindow()
-		var places []*place
-		fill := func(count int) {
-			for len(places) < count {
-				places = append(places, w.join(initialLimit/8))
-			}
-		}
-		fill(test.writes)
-		ended := time.Unix(0, 0)
+		places := joinMany(w, test.writes)
 		for _, a := range test.attempts {
-			began := ended.Add(time.Millisecond)
-			ended = began.Add(a.ms * time.Millisecond)
+			duration := a.ms * time.Millisecond
+			w.stallBegan = w.stallBegan.Add(-duration)
 			for i := 0; i < a.number; i++ {
-				places[0].recordAttempt(began, ended, a.succeeded)
+				places[0].recordAttempt(duration, a.succeeded)
 			}
 		}
-		fill(20)
-		admitted := 0
-		for _, p := range places {
-			if p.await(scope{ctx, newTrigger()}, 0) {
-				admitted++
-			}
-		}
-		equal(t, fmt.Sprint("admitted after ", test.attempts), admitted, test.admitted)
+		places = append(places, joinMany(w, 20-test.writes)...)
+		equal(t, fmt.Sprint("admitted after ", test.attempts), countAdmitted(places), test.admitted)
 	}
+}
+
+func TestBurstAfterAPauseHasTheInitialLimit(t *testing.T) {
+	w := newWindow()
+	p := joinMany(w, 1)[0]
+	p.recordAttempt(2*time.Second, false)
+	p.leave()
+	equal(t, "admitted", countAdmitted(joinMany(w, 20)), 8)
+}
+
+func TestPatienceFollowsTheDeadlineOfAContext(t *testing.T) {
+	t.Parallel()
+	r, _, _ := startNode(t)
+	db := connect(t, Config{URLs: r.URLs, Timeout: maxTimeout})
+	first := db.window.join(initialLimit, maxTimeout)
+	defer first.leave()
+	check(t, errorOf(db.Put(withTimeout(t, 15*time.Second), "k", largeValue)))
 }
 
 func TestLimitGrowsOnAFastLink(t *testing.T) {
@@ -93,7 +102,8 @@ func TestLimitGrowsOnAFastLink(t *testing.T) {
 
 func TestCancellationFreesAPlaceAndCloseEndsTheWait(t *testing.T) {
 	lengthenAttempts(t)
-	r, db, _ := startNode(t)
+	r, _, _ := startNode(t)
+	db := connect(t, Config{URLs: r.Proxied, Timeout: maxTimeout})
 	r.fault(holdRequest, always, object{"forward": false})
 	var results []<-chan error
 	var cancels []context.CancelFunc

@@ -110,7 +110,7 @@ export class Transport {
     const retry = new Retry(this.nodes, timeoutMs, options.attemptMs);
     const race = new Race(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
     const isQuery = path === "/v1/query";
-    const place = isQuery || options.role ? undefined : makePlace(body);
+    const place = isQuery || options.role ? undefined : makePlace(body, retry.leftMs);
     const ticket = { name: chooseQueue(options, place !== undefined) };
     const call = { request, race, awaited: undefined, isQuery, isOverdue: false, isUnknown: false };
     let outcome;

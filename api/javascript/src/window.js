@@ -1,46 +1,32 @@
 // Limits the bytes of large writes in progress to what the link carries in about a second.
 // If more shared a slow link, all would time out together, and begin again. The other clients have the same rules.
 //
-// A late response resembles a full link until more is sent. So as long as a higher limit makes no attempt slower than the shortest
-// recent one, the limit rises on trial. If an attempt then fails, the limit falls back, and trials pause.
+// A slow cluster resembles a full link, but sending less does not help there. So a write stops waiting once no attempt has been
+// prompt for a sixth of its timeout.
 import { sleep } from "./scope.js";
 
-/** @typedef {{size: number, admission?: AbortController}} Place A write's place, from its first `wait` until `leave`. */
+/** @typedef {{size: number, patienceMs: number, admission?: AbortController}} Place A write's place, from its first `wait` until `leave`. */
 
 const LARGE_WRITE_BYTES = 16 * 1024; // A write up to this size is not limited.
 const INITIAL_LIMIT_BYTES = 1024 * 1024;
-const TARGET_MS = 1000; // Half of a first attempt.
-const FIRST_SILENCE_MS = 2500; // After this, the client abandons a first attempt.
-const TOLERANCE_MS = 250; // An attempt may exceed the shortest by this, and still count as no slower.
-const SHORTEST_LIFETIME_MS = 5000; // How long an attempt is recent.
-const TRIAL_PAUSE_MS = 60_000;
+const PROMPT_MS = 1000; // Half of a first attempt. A shorter success is prompt.
+const TARGET_MS = 750; // Late successes scale the limit towards this, so that attempts become prompt again.
+const PATIENCE = 1 / 6; // Of a call's timeout.
 
 /**
  * Returns a place for a write with this body, or undefined if it is small.
- * @param {string} body @returns {Place | undefined}
+ * @param {string} body @param {number} timeoutMs @returns {Place | undefined}
  */
-export function makePlace(body) {
+export function makePlace(body, timeoutMs) {
   if (body.length * 3 <= LARGE_WRITE_BYTES) return undefined; // A code unit takes at most three bytes.
   const size = new TextEncoder().encode(body).length;
-  return size > LARGE_WRITE_BYTES ? { size } : undefined;
-}
-
-/**
- * A window of such attempts scales the limit towards the target duration, but at most doubles it.
- * @param {number} size @param {number} durationMs @param {number} targetMs
- */
-function computeChange(size, durationMs, targetMs) {
-  return size * (targetMs / Math.max(durationMs, targetMs / 2) - 1);
+  return size > LARGE_WRITE_BYTES ? { size, patienceMs: timeoutMs * PATIENCE } : undefined;
 }
 
 /** The large writes of a client, oldest first. The first may begin an attempt, and so may those that end within the limit. */
 export class SendWindow {
   #limit = INITIAL_LIMIT_BYTES;
-  #shortestMs = 0; // The duration of the shortest recent success.
-  #shortestEndedMs = -Infinity;
-  /** @type {number | undefined} The limit before the trial, if one has begun. */
-  #fallback;
-  #trialFailedMs = -Infinity;
+  #stallBeganMs = 0; // At the last prompt attempt, or when the window ceased to be empty.
   /** @type {Set<Place>} */
   #places = new Set();
 
@@ -49,13 +35,18 @@ export class SendWindow {
    * @param {Place} place @param {number} timeoutMs @param {AbortSignal} signal
    */
   async wait(place, timeoutMs, signal) {
+    const deadlineMs = performance.now() + timeoutMs;
     place.admission = new AbortController();
     const admitted = place.admission.signal;
-    this.#places.add(place);
-    this.#wakeAdmitted();
-    if (!admitted.aborted) await sleep(timeoutMs, admitted, signal);
-    signal.throwIfAborted();
-    return admitted.aborted;
+    this.#add(place);
+    for (;;) {
+      signal.throwIfAborted();
+      const nowMs = performance.now();
+      const patienceEndMs = this.#stallBeganMs + place.patienceMs;
+      if (admitted.aborted || nowMs >= patienceEndMs) return true;
+      if (nowMs >= deadlineMs) return false;
+      await sleep(Math.min(patienceEndMs, deadlineMs) - nowMs, admitted, signal);
+    }
   }
 
   /** @param {Place} place */
@@ -70,58 +61,33 @@ export class SendWindow {
    */
   recordFailure(place, durationMs) {
     this.adjustLimit(place.size, durationMs, false);
-    if (durationMs < TARGET_MS) this.leave(place);
+    if (durationMs < PROMPT_MS) this.leave(place);
   }
 
   /**
-   * Records an attempt that has just ended.
+   * Records an attempt that has just ended. A window of prompt attempts doubles the limit, if writes are waiting.
    * @param {number} size @param {number} durationMs @param {boolean} hasSucceeded
    */
-  adjustLimit(size, durationMs, hasSucceeded, nowMs = performance.now()) {
+  adjustLimit(size, durationMs, hasSucceeded) {
     const demand = [...this.#places].reduce((sum, place) => sum + place.size, 0);
-    if (hasSucceeded) this.#recordSuccess(size, durationMs, demand, nowMs);
-    else if (durationMs >= TARGET_MS) this.#recordSlowFailure(size, durationMs, demand, nowMs);
+    if (durationMs >= PROMPT_MS) {
+      const excess = hasSucceeded ? size * (1 - TARGET_MS / durationMs) : size;
+      this.#limit = Math.max(Math.min(this.#limit, demand) - excess, 0);
+    } else if (hasSucceeded) {
+      this.#stallBeganMs = performance.now();
+      if (demand > this.#limit) this.#limit += size;
+    }
     this.#wakeAdmitted();
   }
 
-  /**
-   * Only failures lead below the initial limit. From there it recovers as long as writes take less than a whole first attempt.
-   * If only retries last long enough for a response, doubling would be too slow. So that trial admits all writes at once.
-   * @param {number} size @param {number} durationMs @param {number} demand @param {number} nowMs
-   */
-  #recordSuccess(size, durationMs, demand, nowMs) {
-    if (durationMs < this.#shortestMs || nowMs - this.#shortestEndedMs > SHORTEST_LIFETIME_MS) {
-      this.#shortestMs = durationMs;
-      this.#shortestEndedMs = nowMs;
+  /** @param {Place} place */
+  #add(place) {
+    if (this.#places.size === 0) {
+      this.#limit = Math.max(this.#limit, INITIAL_LIMIT_BYTES);
+      this.#stallBeganMs = performance.now();
     }
-    const isRecovering = this.#limit < INITIAL_LIMIT_BYTES;
-    const isLate = durationMs >= (isRecovering ? FIRST_SILENCE_MS : TARGET_MS / 2);
-    const isNoSlower = durationMs < this.#shortestMs + TOLERANCE_MS;
-    if (isLate && isNoSlower && demand > this.#limit && nowMs - this.#trialFailedMs > TRIAL_PAUSE_MS) {
-      this.#fallback ??= this.#limit;
-      this.#limit = isRecovering ? demand : this.#limit + size;
-    } else if (isRecovering) {
-      this.#limit += Math.max(computeChange(size, durationMs, 2 * TARGET_MS), 0);
-    } else if (durationMs >= TARGET_MS || demand > this.#limit) {
-      this.#limit = Math.max(this.#limit + computeChange(size, durationMs, TARGET_MS), INITIAL_LIMIT_BYTES);
-    }
-  }
-
-  /**
-   * Ignores an attempt that was too short for any response, and the other attempts of a trial that has failed.
-   * @param {number} size @param {number} durationMs @param {number} demand @param {number} nowMs
-   */
-  #recordSlowFailure(size, durationMs, demand, nowMs) {
-    if (durationMs < this.#shortestMs || nowMs - durationMs < this.#trialFailedMs) return;
-    this.#shortestMs = 0;
-    this.#shortestEndedMs = -Infinity;
-    if (this.#fallback === undefined) {
-      this.#limit = Math.max(Math.min(this.#limit, demand) - size, 0);
-    } else {
-      this.#limit = Math.min(this.#limit, this.#fallback);
-      this.#fallback = undefined;
-      this.#trialFailedMs = nowMs;
-    }
+    this.#places.add(place);
+    this.#wakeAdmitted();
   }
 
   #wakeAdmitted() {

@@ -163,13 +163,14 @@ class Transport:
     async def call(self, request: Request, retry: Retry, scope: Scope, cluster: Cluster | None = None) -> Response:
         """Retries a request until it succeeds. One that depends on an earlier response passes the `cluster` of that."""
         cluster = cluster or self.cluster  # All attempts go to the same cluster, since another would not have the idempotency key.
+        timeout = retry.left
         for queues, share in (self._calls, OVERFLOW_AFTER), (self._overflow, 1.0):
             with Ticket(queues, request.queue) as ticket:
                 if request.queue and not await ticket.wait(retry.left * share, scope):
                     continue
                 if request.queue != "large writes":
                     return await self._run_call(Call(request, cluster, Race(self.runtime)), retry, scope)
-                with Place(self._window, len(request.body or b"")) as place:
+                with Place(self._window, len(request.body or b""), timeout) as place:
                     if await place.wait(retry, scope):
                         return await self._run_call(Call(request, cluster, Race(self.runtime), place), retry, scope)
                 break

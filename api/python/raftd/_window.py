@@ -2,11 +2,10 @@
 
 If more shared a slow link, all would time out together, and begin again. The other clients have the same rules.
 
-A late response resembles a full link until more is sent. So as long as a higher limit makes no attempt slower than the shortest recent
-one, the limit rises on trial. If an attempt then fails, the limit falls back, and trials pause.
+A slow cluster resembles a full link, but sending less does not help there. So a write stops waiting once no attempt has been prompt for
+a sixth of its timeout.
 """
 
-import math
 import threading
 import time
 from collections.abc import Iterator
@@ -18,16 +17,9 @@ from ._scope import Scope
 
 LARGE_WRITE = 16 * 1024  # Bytes. A write up to this size is not limited.
 INITIAL_LIMIT = 1024 * 1024  # Bytes.
-TARGET_DURATION = 1.0  # Seconds: half of a first attempt.
-FIRST_SILENCE = 2.5  # Seconds after which the client abandons a first attempt.
-TOLERANCE = 0.25  # Seconds by which an attempt may exceed the shortest, and still count as no slower.
-SHORTEST_LIFETIME = 5.0  # Seconds for which an attempt is recent.
-TRIAL_PAUSE = 60.0  # Seconds.
-
-
-def _compute_change(size: int, duration: float, target: float) -> float:
-    """A window of such attempts scales the limit towards the target duration, but at most doubles it."""
-    return size * (target / max(duration, target / 2) - 1)
+PROMPT_DURATION = 1.0  # Seconds: half of a first attempt. A shorter success is prompt.
+TARGET_DURATION = 0.75  # Seconds. Late successes scale the limit towards this, so that attempts become prompt again.
+PATIENCE = 1 / 6  # Of a call's timeout.
 
 
 class Window:
@@ -36,15 +28,15 @@ class Window:
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._limit: float = INITIAL_LIMIT
-        self._shortest = 0.0  # The duration of the shortest recent success.
-        self._shortest_ended = -math.inf
-        self._fallback: float | None = None  # The limit before the trial, if one has begun.
-        self._trial_failed = -math.inf
+        self._stall_began = 0.0  # At the last prompt attempt, or when the window ceased to be empty.
         self._places: list[Place] = []
         self._mutex = threading.RLock()
 
     def add(self, place: "Place") -> None:
         with self._mutex:
+            if not self._places:
+                self._limit = max(self._limit, INITIAL_LIMIT)
+                self._stall_began = time.monotonic()
             if place not in self._places:
                 self._places.append(place)
 
@@ -55,55 +47,32 @@ class Window:
             self._wake_admitted()
 
     async def wait(self, place: "Place", timeout: float, scope: Scope) -> bool:
-        """Returns whether the write was admitted within the timeout."""
+        """Returns whether the write may begin an attempt. Waits for at most the timeout."""
         with self._mutex:
             waiting = place.waiting = Scope()
             self.add(place)
             self._wake_admitted()
         if not waiting.cancelled:
-            await self._runtime.wait(timeout, waiting, scope)
+            await self._runtime.wait(min(timeout, self._measure_patience_left(place)), waiting, scope)
         scope.raise_if_cancelled()
-        return waiting.cancelled
+        return waiting.cancelled or self._measure_patience_left(place) <= 0
 
-    def adjust_limit(self, size: int, duration: float, succeeded: bool, now: float) -> None:
-        """Records an attempt that has just ended."""
+    def adjust_limit(self, size: int, duration: float, succeeded: bool) -> None:
+        """Records an attempt that has just ended. A window of prompt attempts doubles the limit, if writes are waiting."""
         with self._mutex:
             demand = sum(place.size for place in self._places)
-            if succeeded:
-                self._record_success(size, duration, demand, now)
-            elif duration >= TARGET_DURATION:
-                self._record_slow_failure(size, duration, demand, now)
+            if duration >= PROMPT_DURATION:
+                excess = size * (1 - TARGET_DURATION / duration) if succeeded else size
+                self._limit = max(min(self._limit, demand) - excess, 0)
+            elif succeeded:
+                self._stall_began = time.monotonic()
+                if demand > self._limit:
+                    self._limit += size
             self._wake_admitted()
 
-    def _record_success(self, size: int, duration: float, demand: int, now: float) -> None:
-        """Only failures lead below the initial limit. From there it recovers as long as writes take less than a whole first attempt.
-
-        If only retries last long enough for a response, doubling would be too slow. So that trial admits all writes at once.
-        """
-        if duration < self._shortest or now - self._shortest_ended > SHORTEST_LIFETIME:
-            self._shortest, self._shortest_ended = duration, now
-        recovering = self._limit < INITIAL_LIMIT
-        late = duration >= (FIRST_SILENCE if recovering else TARGET_DURATION / 2)
-        no_slower = duration < self._shortest + TOLERANCE
-        if late and no_slower and demand > self._limit and now - self._trial_failed > TRIAL_PAUSE:
-            if self._fallback is None:
-                self._fallback = self._limit
-            self._limit = demand if recovering else self._limit + size
-        elif recovering:
-            self._limit += max(_compute_change(size, duration, 2 * TARGET_DURATION), 0)
-        elif duration >= TARGET_DURATION or demand > self._limit:
-            self._limit = max(self._limit + _compute_change(size, duration, TARGET_DURATION), INITIAL_LIMIT)
-
-    def _record_slow_failure(self, size: int, duration: float, demand: int, now: float) -> None:
-        """Ignores an attempt that was too short for any response, and the other attempts of a trial that has failed."""
-        if duration < self._shortest or now - duration < self._trial_failed:
-            return
-        self._shortest, self._shortest_ended = 0, -math.inf
-        if self._fallback is None:
-            self._limit = max(min(self._limit, demand) - size, 0)
-        else:
-            self._limit = min(self._limit, self._fallback)
-            self._fallback, self._trial_failed = None, now
+    def _measure_patience_left(self, place: "Place") -> float:
+        with self._mutex:
+            return self._stall_began + place.patience - time.monotonic()
 
     def _wake_admitted(self) -> None:
         end = 0
@@ -121,8 +90,9 @@ class Place:
     After a quick failure, which the link has not caused, it gives the place up, so that its retries hold up no other write.
     """
 
-    def __init__(self, window: Window, size: int) -> None:
+    def __init__(self, window: Window, size: int, timeout: float) -> None:
         self.size = size
+        self.patience = timeout * PATIENCE
         self.waiting = Scope()  # Cancelled at the admission of the next attempt.
         self._window = window
 
@@ -140,10 +110,9 @@ class Place:
             yield
             succeeded = True
         finally:
-            now = time.monotonic()
-            duration = now - began
-            self._window.adjust_limit(self.size, duration, succeeded, now)
-            if not succeeded and duration < TARGET_DURATION:
+            duration = time.monotonic() - began
+            self._window.adjust_limit(self.size, duration, succeeded)
+            if not succeeded and duration < PROMPT_DURATION:
                 self._window.remove(self)
 
     def __enter__(self) -> "Place":

@@ -112,29 +112,36 @@ class SlowLink(Scenario):
         self.rig.clear()
         self.assert_applied_once(driver, writes)
 
-    def test_other_calls_pass_large_writes_and_a_waiting_write_is_not_sent(self) -> None:
+    def test_other_calls_pass_large_writes(self) -> None:
         self.rig.fault(match="padding", hold=True, times=None)
         driver = self.start_driver(PATIENT_MS)
         held = [driver.propose(build_large_write(20_000)) for _ in range(140)]  # More than any client sends at once.
         wait_for(lambda: len(self.rig.requests("padding")) >= 32, "the link is full")
         others = [driver.propose({"op": "add", "key": "small", "by": 1}), driver.query({"op": "count"}), driver.lock("l", ttl_ms=60_000)]
         self.assertEqual([driver.wait(call) for call in others], ["ok"] * 3)
-        self.assertRegex(driver.wait(driver.propose(build_large_write(900_000, "late"), timeout_ms=300)), "^rejected .*behind other calls")
         self.rig.clear()
         self.assert_applied_once(driver, held)
-        self.assertEqual(self.rig.requests("late"), [])
 
 
 class FailingWrite(Scenario):
-    def test_large_write_that_keeps_failing_at_once_holds_up_no_other(self) -> None:
-        self.rig.fault(match="failing", status=502, forward=False, times=None)
+    def assert_second_write_passes(self, timeout_ms: int) -> None:
         driver = self.start_driver(PATIENT_MS)
         failing = driver.propose(build_large_write(1_040_000, "failing"))  # Fills the window.
         wait_for(lambda: self.rig.requests("failing"), "the first write is sent")
-        self.assertEqual(driver.wait(driver.propose(build_large_write(20_000), TIMEOUT_MS)), "ok")
+        second = driver.propose(build_large_write(20_000), timeout_ms)
+        wait_for(lambda: self.read("large") == 1, "the second write is applied")
+        self.assertEqual(driver.wait(second), "ok")
         self.rig.clear()
         self.assertEqual(driver.wait(failing), "ok")
         self.assertEqual(self.read("failing"), 1)
+
+    def test_large_write_that_keeps_failing_at_once_holds_up_no_other(self) -> None:
+        self.rig.fault(match="failing", status=502, forward=False, times=None)
+        self.assert_second_write_passes(PATIENT_MS)
+
+    def test_large_write_without_a_response_holds_up_another_for_only_a_part_of_its_timeout(self) -> None:
+        self.rig.fault(match="failing", hold=True, times=None)
+        self.assert_second_write_passes(TIMEOUT_MS // 2)
 
 
 def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:

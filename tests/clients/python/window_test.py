@@ -13,6 +13,11 @@ from support import USES_ASYNCIO, ClientTest, start
 
 EIGHTH = INITIAL_LIMIT // 8
 LARGE = "v" * (INITIAL_LIMIT * 2 // 3)  # Two such writes exceed the initial limit.
+TIMEOUT = 600
+
+
+def count_admitted(window: Window, places: list[Place]) -> int:
+    return sum(run_blocking(window.wait(place, 0, Scope())) for place in places)
 
 
 class LimitTest(unittest.TestCase):
@@ -21,54 +26,45 @@ class LimitTest(unittest.TestCase):
         for writes, attempts, admitted in [
             (20, [], 8),
             (20, [(8, 0.01, True)], 16),
-            (20, [(1, 0.4, True), (9, 0.8, True)], 11),
+            (20, [(8, 0.99, True)], 16),
             (8, [(8, 0.01, True)], 8),
             (20, [(8, 0.01, False)], 8),
-            (20, [(8, 0.01, True), (8, 2, True)], 12),
-            (20, [(1, 0.01, True), (8, 2, True)], 8),
+            (20, [(8, 1, True)], 6),
+            (20, [(8, 1.5, True)], 4),
+            (20, [(8, 0.01, True), (8, 3, True)], 10),
             (20, [(3, 2, False)], 5),
             (4, [(1, 2, False)], 3),
             (20, [(20, 2, False)], 1),
             (20, [(20, 2, False), (2, 0.01, True)], 2),
-            (20, [(20, 2, False), (9, 1.25, True)], 5),
-            (20, [(20, 2, False), (8, 0.9, True)], 8),
-            (20, [(3, 2, False), (1, 1.9, True), (9, 3, True)], 5),
-            # A trial goes on while writes wait and attempts get no slower.
-            (20, [(9, 0.8, True)], 17),
-            (8, [(8, 1.2, True)], 8),
-            (20, [(4, 1.2, True), (4, 1.4, True)], 16),
-            (20, [(4, 1.2, True), (4, 1.6, True)], 10),
-            (20, [(1, 1.6, True), (3, 1.2, True), (4, 1.6, True)], 10),
-            (20, [(1, 0.01, True), (0, 5, True), (4, 1.2, True)], 13),
-            # After a failed trial, the limit falls back, and the next trial has to wait.
-            (20, [(8, 1.2, True), (16, 2.5, False)], 8),
-            (20, [(8, 1.2, True), (16, 2.5, False), (3, 2.5, False)], 5),
-            (20, [(8, 1.2, True), (16, 2.5, False), (8, 1.2, True)], 8),
-            (20, [(8, 1.2, True), (16, 2.5, False), (0, 60, True), (8, 1.2, True)], 16),
-            (20, [(8, 0.01, True), (0, 5, True), (1, 1, True), (11, 2, True), (1, 2.5, False)], 11),
-            # Responses take longer than a first attempt.
-            (20, [(20, 2, False), (1, 2.4, True)], 1),
-            (20, [(1, 0.01, True), (20, 2, False), (1, 2.6, True)], 20),
-            (20, [(20, 2.5, False), (1, 3, True), (20, 2.5, False)], 20),
-            (20, [(20, 2.5, False), (1, 3, True), (20, 5, False), (1, 3, True)], 1),
+            # All writes begin once no attempt has been prompt for a sixth of their timeout.
+            (20, [(1, 90, False)], 7),
+            (20, [(1, 101, False)], 20),
+            (20, [(1, 51, True), (1, 50, False)], 20),
+            (20, [(1, 101, False), (1, 0.01, False)], 20),
+            (20, [(1, 101, False), (1, 0.01, True), (1, 90, False)], 7),
         ]:
-            with self.subTest(writes=writes, attempts=attempts):
+            with self.subTest(writes=writes, attempts=attempts), mock.patch("raftd._window.time") as clock:
+                clock.monotonic.return_value = 1000.0
                 window = Window(ThreadRuntime())
-                places = [Place(window, EIGHTH) for _ in range(20)]
+                places = [Place(window, EIGHTH, TIMEOUT) for _ in range(20)]
                 for place in places[:writes]:
                     window.add(place)
-                now = 0.0
                 for number, seconds, succeeded in attempts:
-                    now += 0.001 + seconds  # Each group begins just after the last has ended.
+                    clock.monotonic.return_value += seconds
                     for _ in range(number):
-                        window.adjust_limit(EIGHTH, seconds, succeeded, now)
-                for place in places[writes:]:
-                    window.add(place)
-                self.assertEqual(sum(run_blocking(window.wait(place, 0, Scope())) for place in places), admitted)
+                        window.adjust_limit(EIGHTH, seconds, succeeded)
+                self.assertEqual(count_admitted(window, places), admitted)
+
+    def test_burst_after_a_pause_has_the_initial_limit(self) -> None:
+        window = Window(ThreadRuntime())
+        with Place(window, EIGHTH, TIMEOUT):
+            window.adjust_limit(EIGHTH, 2, False)
+        self.assertEqual(count_admitted(window, [Place(window, EIGHTH, TIMEOUT) for _ in range(20)]), 8)
 
 
 @mock.patch("raftd._retry.FIRST_TIMEOUT", 60)
-@mock.patch("raftd._window.TARGET_DURATION", 600)
+@mock.patch("raftd._window.PROMPT_DURATION", 600)
+@mock.patch("raftd._window.PATIENCE", 1000)
 class WindowTest(ClientTest):
     def test_limit_grows_on_a_fast_link(self) -> None:
         for sent_at_once in 1, 2:

@@ -7,60 +7,68 @@ const EIGHTH = 128 * 1024; // Of the initial limit.
 const LARGE = "x".repeat(700_000); // Two such writes exceed the initial limit.
 const PATIENT = { timeoutMs: 600_000 };
 const countWrites = (requests) => new Set(requests.map(({ headers }) => headers["idempotency-key"])).size;
+const makeBurst = () => Array.from({ length: 20 }, () => makePlace("x".repeat(EIGHTH), PATIENT.timeoutMs));
+
+/** Returns how many of the places may begin an attempt at once. */
+async function admit(sendWindow, places) {
+  const { signal } = new AbortController();
+  return (await Promise.all(places.map((place) => sendWindow.wait(place, 0, signal)))).filter(Boolean).length;
+}
 
 export const tests = {
   async "the limit follows the attempts"() {
-    const { signal } = new AbortController();
+    const counts = [];
     // The writes in the window, its attempts as [number, milliseconds, hasSucceeded], and how many of a later burst it admits.
     for (const [writes, attempts, admitted] of [
       [20, [], 8],
       [20, [[8, 10, true]], 16],
-      [20, [[1, 400, true], [9, 800, true]], 11],
+      [20, [[8, 990, true]], 16],
       [8, [[8, 10, true]], 8],
       [20, [[8, 10, false]], 8],
-      [20, [[8, 10, true], [8, 2000, true]], 12],
-      [20, [[1, 10, true], [8, 2000, true]], 8],
+      [20, [[8, 1000, true]], 6],
+      [20, [[8, 1500, true]], 4],
+      [20, [[8, 10, true], [8, 3000, true]], 10],
       [20, [[3, 2000, false]], 5],
       [4, [[1, 2000, false]], 3],
       [20, [[20, 2000, false]], 1],
       [20, [[20, 2000, false], [2, 10, true]], 2],
-      [20, [[20, 2000, false], [9, 1250, true]], 5],
-      [20, [[20, 2000, false], [8, 900, true]], 8],
-      [20, [[3, 2000, false], [1, 1900, true], [9, 3000, true]], 5],
-      // A trial goes on while writes wait and attempts get no slower.
-      [20, [[9, 800, true]], 17],
-      [8, [[8, 1200, true]], 8],
-      [20, [[4, 1200, true], [4, 1400, true]], 16],
-      [20, [[4, 1200, true], [4, 1600, true]], 10],
-      [20, [[1, 1600, true], [3, 1200, true], [4, 1600, true]], 10],
-      [20, [[1, 10, true], [0, 5000, true], [4, 1200, true]], 13],
-      // After a failed trial, the limit falls back, and the next trial has to wait.
-      [20, [[8, 1200, true], [16, 2500, false]], 8],
-      [20, [[8, 1200, true], [16, 2500, false], [3, 2500, false]], 5],
-      [20, [[8, 1200, true], [16, 2500, false], [8, 1200, true]], 8],
-      [20, [[8, 1200, true], [16, 2500, false], [0, 60000, true], [8, 1200, true]], 16],
-      [20, [[8, 10, true], [0, 5000, true], [1, 1000, true], [11, 2000, true], [1, 2500, false]], 11],
-      // Responses take longer than a first attempt.
-      [20, [[20, 2000, false], [1, 2400, true]], 1],
-      [20, [[1, 10, true], [20, 2000, false], [1, 2600, true]], 20],
-      [20, [[20, 2500, false], [1, 3000, true], [20, 2500, false]], 20],
-      [20, [[20, 2500, false], [1, 3000, true], [20, 5000, false], [1, 3000, true]], 1],
+      // All writes begin once no attempt has been prompt for a sixth of their timeout.
+      [20, [[1, 90000, false]], 7],
+      [20, [[1, 101000, false]], 20],
+      [20, [[1, 51000, true], [1, 50000, false]], 20],
+      [20, [[1, 101000, false], [1, 10, false]], 20],
+      [20, [[1, 101000, false], [1, 10, true], [1, 90000, false]], 7],
     ]) {
       const sendWindow = new SendWindow();
-      const places = Array.from({ length: 20 }, () => ({ size: EIGHTH }));
-      const admit = (count) => repeat(count, (i) => sendWindow.wait(places[i], 0, signal));
-      await admit(writes);
-      let nowMs = 0;
-      for (const [number, ms, hasSucceeded] of attempts) {
-        nowMs += 1 + ms; // Each group begins just after the last has ended.
-        for (let i = 0; i < number; i++) sendWindow.adjustLimit(EIGHTH, ms, hasSucceeded, nowMs);
+      const places = makeBurst();
+      let nowMs = 1_000_000;
+      // Each `wait` without a timeout reads the clock before it returns its promise, so no other test sees this one.
+      performance.now = () => nowMs;
+      try {
+        admit(sendWindow, places.slice(0, writes));
+        for (const [number, ms, hasSucceeded] of attempts) {
+          nowMs += ms;
+          for (let i = 0; i < number; i++) sendWindow.adjustLimit(EIGHTH, ms, hasSucceeded);
+        }
+        counts.push(admit(sendWindow, places).then((count) => equal([attempts, count], [attempts, admitted])));
+      } finally {
+        delete performance.now;
       }
-      equal([attempts, (await admit(20)).filter(Boolean).length], [attempts, admitted]);
     }
+    await Promise.all(counts);
+  },
+
+  async "a burst after a pause has the initial limit"() {
+    const sendWindow = new SendWindow();
+    const [place] = makeBurst();
+    await admit(sendWindow, [place]);
+    sendWindow.recordFailure(place, 2000);
+    sendWindow.leave(place);
+    equal(await admit(sendWindow, makeBurst()), 8);
   },
 
   async "the size of a write counts in bytes"() {
-    equal([makePlace("x".repeat(16_384)), makePlace("€".repeat(6000))], [undefined, { size: 18_000 }]);
+    equal([makePlace("x".repeat(16_384), 1000), makePlace("€".repeat(6000), 1000).size], [undefined, 18_000]);
   },
 
   async "the limit grows on a fast link"({ connect }) {

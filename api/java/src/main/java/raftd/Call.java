@@ -114,7 +114,7 @@ final class Call {
     }
 
     private Response sendLarge(Request request) {
-        Window.Place place = transport.window().join(request.bodySize());
+        Window.Place place = transport.window().join(request.bodySize(), deadline.timeout());
         try {
             if (!place.await(scope, deadline.remaining())) {
                 throw explainEndInQueue();
@@ -185,7 +185,7 @@ final class Call {
             response = exchange(request, attempt);
             return response;
         } finally {
-            place.recordAttempt(beganNanos, System.nanoTime(), response != null);
+            place.recordAttempt(Duration.ofNanos(System.nanoTime() - beganNanos), response != null);
         }
     }
 

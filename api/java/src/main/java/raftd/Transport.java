@@ -28,7 +28,7 @@ final class Transport {
     private final Watchdog watchdog = new Watchdog();
     private final AtomicReference<ClusterView> cluster = new AtomicReference<>(new ClusterView());
     private final StreamMonitor monitor = new StreamMonitor(this);
-    private final Window window = new Window();
+    private final Window window = new Window(System::nanoTime);
     private final Queues queues = new Queues(
             new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS));
 
