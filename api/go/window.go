@@ -20,7 +20,8 @@ const (
 	// attempts become prompt again.
 	targetDuration = 750 * time.Millisecond
 
-	patienceDivisor = 6 // of a call's timeout
+	// stallDivisor divides a call's timeout to give its stall timeout.
+	stallDivisor = 6
 )
 
 // A window limits the bytes of large writes in progress to what the link
@@ -49,11 +50,11 @@ type window struct {
 // its retries hold up no other. A nil place is that of any other request: it
 // never waits, and records nothing.
 type place struct {
-	window   *window
-	size     float64
-	patience time.Duration
-	element  *list.Element // nil while the place is given up; guarded by window.mu
-	waiting  semaphore     // full until the limit admits the write, and then nil; guarded by window.mu
+	window       *window
+	size         float64
+	stallTimeout time.Duration
+	element      *list.Element // nil while the place is given up; guarded by window.mu
+	waiting      semaphore     // full until the limit admits the write, and then nil; guarded by window.mu
 }
 
 func newWindow() *window {
@@ -65,7 +66,7 @@ func newWindow() *window {
 func (w *window) join(size int, timeout time.Duration) *place {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p := &place{window: w, size: float64(size), patience: timeout / patienceDivisor}
+	p := &place{window: w, size: float64(size), stallTimeout: timeout / stallDivisor}
 	w.add(p)
 	return p
 }
@@ -114,11 +115,11 @@ func (p *place) await(s scope, d time.Duration) bool {
 	p.window.mu.Unlock()
 
 	deadline := time.Now().Add(d)
-	for !s.acquire(waiting, shorter(time.Until(deadline), p.patienceLeft())) {
+	for !s.acquire(waiting, shorter(time.Until(deadline), p.untilStallTimeout())) {
 		switch {
 		case s.err() != nil:
 			return false
-		case p.patienceLeft() <= 0:
+		case p.untilStallTimeout() <= 0:
 			return true
 		case time.Until(deadline) <= 0:
 			return false
@@ -127,10 +128,10 @@ func (p *place) await(s scope, d time.Duration) bool {
 	return true
 }
 
-func (p *place) patienceLeft() time.Duration {
+func (p *place) untilStallTimeout() time.Duration {
 	p.window.mu.Lock()
 	defer p.window.mu.Unlock()
-	return p.patience - time.Since(p.window.stallBegan)
+	return p.stallTimeout - time.Since(p.window.stallBegan)
 }
 
 // recordAttempt adjusts the limit after an attempt that has just ended. A

@@ -82,7 +82,7 @@ func TestBurstAfterAPauseHasTheInitialLimit(t *testing.T) {
 	equal(t, "admitted", countAdmitted(joinMany(w, 20)), 8)
 }
 
-func TestPatienceFollowsTheDeadlineOfAContext(t *testing.T) {
+func TestStallTimeoutFollowsTheDeadlineOfAContext(t *testing.T) {
 	t.Parallel()
 	r, _, _ := startNode(t)
 	db := connect(t, Config{URLs: r.URLs, Timeout: maxTimeout})

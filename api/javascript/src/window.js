@@ -5,13 +5,16 @@
 // prompt for a sixth of its timeout.
 import { sleep } from "./scope.js";
 
-/** @typedef {{size: number, patienceMs: number, admission?: AbortController}} Place A write's place, from its first `wait` until `leave`. */
+/**
+ * A write's place, from its first `wait` until `leave`.
+ * @typedef {{size: number, stallTimeoutMs: number, admission?: AbortController}} Place
+ */
 
 const LARGE_WRITE_BYTES = 16 * 1024; // A write up to this size is not limited.
 const INITIAL_LIMIT_BYTES = 1024 * 1024;
 const PROMPT_MS = 1000; // Half of a first attempt. A shorter success is prompt.
 const TARGET_MS = 750; // Late successes scale the limit towards this, so that attempts become prompt again.
-const PATIENCE = 1 / 6; // Of a call's timeout.
+const STALL_SHARE = 1 / 6; // A write's stall timeout, as a share of its whole timeout.
 
 /**
  * Returns a place for a write with this body, or undefined if it is small.
@@ -20,7 +23,7 @@ const PATIENCE = 1 / 6; // Of a call's timeout.
 export function makePlace(body, timeoutMs) {
   if (body.length * 3 <= LARGE_WRITE_BYTES) return undefined; // A code unit takes at most three bytes.
   const size = new TextEncoder().encode(body).length;
-  return size > LARGE_WRITE_BYTES ? { size, patienceMs: timeoutMs * PATIENCE } : undefined;
+  return size > LARGE_WRITE_BYTES ? { size, stallTimeoutMs: timeoutMs * STALL_SHARE } : undefined;
 }
 
 /** The large writes of a client, oldest first. The first may begin an attempt, and so may those that end within the limit. */
@@ -42,10 +45,10 @@ export class SendWindow {
     for (;;) {
       signal.throwIfAborted();
       const nowMs = performance.now();
-      const patienceEndMs = this.#stallBeganMs + place.patienceMs;
-      if (admitted.aborted || nowMs >= patienceEndMs) return true;
+      const stallDeadlineMs = this.#stallBeganMs + place.stallTimeoutMs;
+      if (admitted.aborted || nowMs >= stallDeadlineMs) return true;
       if (nowMs >= deadlineMs) return false;
-      await sleep(Math.min(patienceEndMs, deadlineMs) - nowMs, admitted, signal);
+      await sleep(Math.min(stallDeadlineMs, deadlineMs) - nowMs, admitted, signal);
     }
   }
 

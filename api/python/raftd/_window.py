@@ -19,7 +19,7 @@ LARGE_WRITE = 16 * 1024  # Bytes. A write up to this size is not limited.
 INITIAL_LIMIT = 1024 * 1024  # Bytes.
 PROMPT_DURATION = 1.0  # Seconds: half of a first attempt. A shorter success is prompt.
 TARGET_DURATION = 0.75  # Seconds. Late successes scale the limit towards this, so that attempts become prompt again.
-PATIENCE = 1 / 6  # Of a call's timeout.
+STALL_SHARE = 1 / 6  # A write's stall timeout, as a share of its whole timeout.
 
 
 class Window:
@@ -53,9 +53,9 @@ class Window:
             self.add(place)
             self._wake_admitted()
         if not waiting.cancelled:
-            await self._runtime.wait(min(timeout, self._measure_patience_left(place)), waiting, scope)
+            await self._runtime.wait(min(timeout, self._until_stall_timeout(place)), waiting, scope)
         scope.raise_if_cancelled()
-        return waiting.cancelled or self._measure_patience_left(place) <= 0
+        return waiting.cancelled or self._until_stall_timeout(place) <= 0
 
     def adjust_limit(self, size: int, duration: float, succeeded: bool) -> None:
         """Records an attempt that has just ended. A window of prompt attempts doubles the limit, if writes are waiting."""
@@ -70,9 +70,9 @@ class Window:
                     self._limit += size
             self._wake_admitted()
 
-    def _measure_patience_left(self, place: "Place") -> float:
+    def _until_stall_timeout(self, place: "Place") -> float:
         with self._mutex:
-            return self._stall_began + place.patience - time.monotonic()
+            return self._stall_began + place.stall_timeout - time.monotonic()
 
     def _wake_admitted(self) -> None:
         end = 0
@@ -92,7 +92,7 @@ class Place:
 
     def __init__(self, window: Window, size: int, timeout: float) -> None:
         self.size = size
-        self.patience = timeout * PATIENCE
+        self.stall_timeout = timeout * STALL_SHARE
         self.waiting = Scope()  # Cancelled at the admission of the next attempt.
         self._window = window
 

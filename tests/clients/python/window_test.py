@@ -64,7 +64,7 @@ class LimitTest(unittest.TestCase):
 
 @mock.patch("raftd._retry.FIRST_TIMEOUT", 60)
 @mock.patch("raftd._window.PROMPT_DURATION", 600)
-@mock.patch("raftd._window.PATIENCE", 1000)
+@mock.patch("raftd._window.STALL_SHARE", 1000)
 class WindowTest(ClientTest):
     def test_limit_grows_on_a_fast_link(self) -> None:
         for sent_at_once in 1, 2:

@@ -1,10 +1,11 @@
 package raftd;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static raftd.Checks.assertFails;
+import static raftd.Checks.assertRejected;
 import static raftd.Fault.holdRequest;
 import static raftd.Option.timeout;
 
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -18,9 +19,12 @@ final class LargeWritesTest extends ClientTestCase {
         rig.inject(holdRequest().matching("first").always());
         Background<Long> first = Background.start(() -> db.put("first", VALUE));
         rig.awaitRequests("first", 1);
-        assertFails(UnavailableException.class, "timeout", () -> db.put("second", VALUE, timeout(ONE_ATTEMPT)));
-        assertEquals(List.of(), rig.requests("second"));
+        Background<Long> second = Background.start(() -> db.put("second", VALUE, timeout(Duration.ofMinutes(10))));
+        second.awaitParked();
         db.put("small", 1);
+        second.interrupt();
+        assertRejected("canceled", second::get);
+        assertEquals(List.of(), rig.requests("second"));
         rig.clearFaults();
         first.get();
         db.put("second", VALUE);

@@ -27,7 +27,7 @@ final class Window {
     /** Late successes scale the limit towards this, so that attempts become prompt again. */
     private static final double TARGET_SECONDS = 0.75;
 
-    private static final int PATIENCE_DIVISOR = 6; // Of a call's timeout.
+    private static final int STALL_DIVISOR = 6; // Divides a call's timeout to give its stall timeout.
 
     private final LongSupplier nanoClock;
     private final Set<Place> places = new LinkedHashSet<>(); // The oldest first. Guarded by this.
@@ -43,7 +43,7 @@ final class Window {
 
     /** Returns the last place, for a call with this timeout. The caller must leave it. */
     synchronized Place join(int size, Duration timeout) {
-        Place place = new Place(size, timeout.dividedBy(PATIENCE_DIVISOR));
+        Place place = new Place(size, timeout.dividedBy(STALL_DIVISOR));
         add(place);
         return place;
     }
@@ -80,12 +80,12 @@ final class Window {
      */
     final class Place {
         private final double size;
-        private final Duration patience;
+        private final Duration stallTimeout;
         private CountDownLatch waiter; // Null once the limit has admitted the write. Guarded by the window.
 
-        private Place(int size, Duration patience) {
+        private Place(int size, Duration stallTimeout) {
             this.size = size;
-            this.patience = patience;
+            this.stallTimeout = stallTimeout;
         }
 
         /** Waits until an attempt may begin. Returns false if the wait ends before. */
@@ -109,7 +109,8 @@ final class Window {
         /** Returns how long the write waits if no attempt ends meanwhile. */
         private Duration remainingWait() {
             synchronized (Window.this) {
-                return waiter == null ? Duration.ZERO : patience.minusNanos(nanoClock.getAsLong() - stallBeganNanos);
+                long stalledNanos = nanoClock.getAsLong() - stallBeganNanos;
+                return waiter == null ? Duration.ZERO : stallTimeout.minusNanos(stalledNanos);
             }
         }
 
