@@ -11,8 +11,11 @@
 #include <stdint.h>
 
 enum {
-    COMMIT_PACER_PROMPT_COMMITS = 8, /* Commits at the start of a burst whose notices do not wait. */
-    COMMIT_PACER_PAUSE_MS = 2        /* Time without a commit that counts as a pause. */
+    /* Commits at the start of a burst whose notices do not wait. */
+    COMMIT_PACER_PROMPT_COMMITS = 8,
+    /* Time without a commit that counts as a pause. It exceeds the time in which a busy leader responds to one batch and
+     * reads the next. */
+    COMMIT_PACER_PAUSE_MS = 5
 };
 
 struct commit_pacer {

@@ -248,6 +248,19 @@ START_TEST(each_commit_postpones_the_pause) {
 }
 END_TEST
 
+/* With 64 clients and two cores, the next batch follows a commit after about that time. */
+START_TEST(gap_between_the_batches_of_a_busy_leader_is_no_pause) {
+    enum { GAP_MS = 3 };
+    struct harness *h = start_idle_leader(0);
+    commit_burst(h);
+    harness_pass(h, GAP_MS);
+    assert_silent(h, 2);
+    commit_entry(h);
+    assert_silent(h, 2);
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(pause_with_everything_committed_ends_the_burst) {
     struct harness *h = start_idle_leader(0);
     commit_burst(h);
@@ -315,6 +328,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, idle_leader_wakes_and_sends_only_for_heartbeats);
     tcase_add_test(tcase, later_notices_of_a_burst_wait_for_a_pause);
     tcase_add_test(tcase, each_commit_postpones_the_pause);
+    tcase_add_test(tcase, gap_between_the_batches_of_a_busy_leader_is_no_pause);
     tcase_add_test(tcase, pause_with_everything_committed_ends_the_burst);
     tcase_add_test(tcase, pause_with_uncommitted_entries_does_not_end_the_burst);
     tcase_add_test(tcase, pause_with_uncommitted_entries_releases_the_notice);
