@@ -99,7 +99,7 @@ class SlowLink(Scenario):
 
     def test_burst_of_large_writes_is_sent_about_once(self) -> None:
         self.rig.fault(upload_rate=1_500_000, times=None)  # If 32 writes share it, none arrives within its first attempt.
-        driver = self.start_driver(PATIENT_MS)
+        driver = self.start_driver(PATIENT_MS)  # With the default, a busy machine could reach the stall timeout.
         self.assert_applied_once(driver, [driver.propose(build_large_write(150_000)) for _ in range(36)])
         self.assertLess(sum(self.count_attempts()), 36 + 16)  # On a busy machine, some attempts time out anyway.
 
