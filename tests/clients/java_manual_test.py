@@ -59,6 +59,7 @@ public class SchedulingConfiguration {
 }
 """
 SPRING_HAS_STARTED = "No TaskScheduler/ScheduledExecutorService bean found"  # Spring logs this when it starts its default scheduler.
+JDK_LOGGING = "-Dorg.apache.commons.logging.Log=org.apache.commons.logging.impl.Jdk14Logger"  # An installed log4j would drop that line.
 
 
 def find_blocks(page: str, heading: str | None = None, language: str = "java") -> list[str]:
@@ -134,7 +135,7 @@ class JavaManualTest(LoggedTest):
         class_path = ":".join([f"{self.folder}/classes", str(self.jar), *LIBRARIES])
         self.call(["javac", *(f"-J{option}" for option in JVM_OPTIONS), "--release", "17", "-Xlint:all,-path,-try", "-Werror",
                    "-cp", class_path, "-d", "classes", *(f"{name}.java" for name in sources)])
-        return ["java", *JVM_OPTIONS, "-cp", class_path, next(iter(sources))]
+        return ["java", *JVM_OPTIONS, JDK_LOGGING, "-cp", class_path, next(iter(sources))]
 
     def start_cluster(self, count: int, **options: Any) -> Rig:
         rig = Rig(count, **options)
