@@ -28,7 +28,7 @@ enum {
  * A call that had no effect can be refused: the final GOAWAY leaves it out, or it is reset with REFUSED_STREAM. gRPC
  * libraries then repeat it once on another connection, even if it is a write. So no other call may be reported in either
  * way, whether this module or nghttp2 has created the frame. session.c checks that before each frame is sent. */
-static const uint8_t notice_ping[8] = "draining";
+static const uint8_t notice_ping[8] = {'d', 'r', 'a', 'i', 'n', 'i', 'n', 'g'};
 
 void grpc_connection_drain(struct grpc_connection *connection, enum grpc_drain_step step, const char *reason) {
     struct grpc_drain *drain = &connection->drain;

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char hex_digits[16] = "0123456789abcdef";
-static const char base64url[64] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+static const char hex_digits[] = "0123456789abcdef";
+static const char base64url[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 static const char copy_letters[] = {
     [KEY_COPY_UNKNOWN] = 'u', [KEY_COPY_EMPTY] = 'e', [KEY_COPY_PARTIAL] = 'p', [KEY_COPY_WHOLE] = 'w'};
 
@@ -90,7 +90,8 @@ static void decode_key(struct json_span text, char *out) {
     unsigned bits = 0;
     unsigned pending = 0;
     for (size_t i = 0; i < text.size; i++) {
-        bits = (bits & 0xFF) << 6 | (unsigned)((const char *)memchr(base64url, text.data[i], sizeof base64url) - base64url);
+        bits =
+            (bits & 0xFF) << 6 | (unsigned)((const char *)memchr(base64url, text.data[i], strlen(base64url)) - base64url);
         pending += 6;
         if (pending >= 8) {
             pending -= 8;
@@ -108,13 +109,13 @@ bool kv_stream_id_parse(struct json_span id, const struct kv_stream_scope *scope
     struct key_position position = *out_position;
     struct json_span hash;
     if (!take_field(&id, &hash) || hash.size != KV_STREAM_SCOPE_DIGITS ||
-        !consists_of(hash, hex_digits, sizeof hex_digits) || !take_index(&id, &position.since) ||
+        !consists_of(hash, hex_digits, strlen(hex_digits)) || !take_index(&id, &position.since) ||
         !take_index(&id, &position.seen) || position.since > position.seen || id.size == 0) {
         return false;
     }
     const char *letter = memchr(copy_letters, id.data[0], sizeof copy_letters);
     const struct json_span suffix = {id.data + 1, id.size - 1};
-    if (letter == NULL || !consists_of(suffix, base64url, sizeof base64url) || suffix.size % 4 == 1 ||
+    if (letter == NULL || !consists_of(suffix, base64url, strlen(base64url)) || suffix.size % 4 == 1 ||
         (suffix.size > 0 && *letter != copy_letters[KEY_COPY_PARTIAL])) {
         return false;
     }

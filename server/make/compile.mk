@@ -33,6 +33,8 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 FUZZ_SECONDS ?= 60
 
+# The language is C23. The image and the packages are built with Debian's compilers, and those of Debian 12 know it only as C2x.
+STANDARD := -std=$(shell $(CC) -std=c23 -E -x c /dev/null >/dev/null 2>&1 && echo c23 || echo c2x)
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion
 ifneq ($(WERROR),)
 WARNINGS += -Werror
@@ -74,7 +76,7 @@ LIGHTLY_OPTIMIZED := %_random_test.c tests/simulation/% tests/unit/server/cluste
 RANDOMIZED := $(LIGHTLY_OPTIMIZED) tests/raft/thesis/random% tests/raft/thesis/cluster% tests/fuzz/vector_fuzz.c
 UNOPTIMIZED = $(strip $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/% tests/crash/%,$(filter-out tests/unit/server/cluster.c,$<)), \
     $(filter-out $(RANDOMIZED),$(filter tests/unit/% tests/raft/% tests/fuzz/%,$<))))
-ALL_CFLAGS := -std=c11 -D_GNU_SOURCE -DRAFTD_VERSION='"$(VERSION)"' '-ffile-prefix-map=$(CURDIR)=.' -I. $(WARNINGS) $(OPTIMIZE) $(HARDENING) $(SANITIZE_FLAGS) -pthread $(CFLAGS)
+ALL_CFLAGS := $(STANDARD) -D_GNU_SOURCE -DRAFTD_VERSION='"$(VERSION)"' '-ffile-prefix-map=$(CURDIR)=.' -I. $(WARNINGS) $(OPTIMIZE) $(HARDENING) $(SANITIZE_FLAGS) -pthread $(CFLAGS)
 ALL_LDFLAGS := $(HARDENED_LINK) $(SANITIZE_FLAGS) $(SANITIZE_LINK) -pthread $(LDFLAGS)
 LIBS := -lmicrohttpd -lnghttp2 -lcurl -lgnutls -lleveldb -lcjson
 # Only the program reads etcd's options and hashes passwords, so libraftd does without these.
@@ -89,7 +91,7 @@ say = $(if $(V),,@printf '  %-7s %s\n' $(1) '$(if $(filter compile,$(1)),$<,$@)'
 # Everything is recompiled when the compiler, a flag or the version changes: $(BUILD)/flags records them, and is rewritten only then.
 # The path of the tree is not recorded, so that a copy, such as that of a mutant, can reuse the copied objects. Nor is -Werror, which does not
 # change the objects: to see all warnings, use it from a clean build.
-FLAGS := $(CC) $(subst $(CURDIR),.,$(filter-out -Werror,$(ALL_CFLAGS)))
+FLAGS := $(CC) $(shell $(CC) -dumpversion) $(subst $(CURDIR),.,$(filter-out -Werror,$(ALL_CFLAGS)))
 ifneq ($(if $(DRY_RUN),,$(filter-out clean help format check-format uninstall coverage new-machine,$(or $(MAKECMDGOALS),all))),)
 ifneq ($(file <$(BUILD)/flags),$(FLAGS))
 $(shell mkdir -p $(BUILD))

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from clang.cindex import Cursor, CursorKind, Diagnostic, Index, StorageClass, TypeKind
 
 # Debian's libclang does not find its own headers, such as stddef.h.
-FLAGS = ["-std=c11", "-D_GNU_SOURCE", '-DRAFTD_VERSION=""', "-I.", "-Ibuild/include",
+FLAGS = ["-std=c2x", "-D_GNU_SOURCE", '-DRAFTD_VERSION=""', "-I.", "-Ibuild/include",
          *(f"-idirafter{headers}" for headers in sorted(pathlib.Path("/usr/lib/clang").glob("*/include")))]
 INVARIANTS = b"/* -- Invariants -- */"  # The rest of a file only checks, and decides nothing.
 SWITCH = pathlib.Path(__file__).with_name("switch.h")
