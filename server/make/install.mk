@@ -99,8 +99,11 @@ uninstall: uninstall-libraries ## remove what install installed
 	rm -f $(BIN_DIR)/raftd-bundle $(MAN_DIR)/man1/raftd-bundle.1 $(COMPLETION_DIR)/raftd-bundle
 	rm -rf $(INCLUDE_DIR) $(DOC_DIR) $(DATA_DIR) $(dir $(MACHINE_DIR))
 
-# The package has its own build directory, so that it leaves other builds unchanged. DEB_BUILD=build reuses the objects of `make`.
+# The package has its own build directory, so that it leaves other builds unchanged.
 DEB_BUILD ?= build/deb
+# Debian's own tools build the package and the tarball. Both have static libraries, and Debian 12's linker corrupts the code of a newer
+# assembler without an error. The tarball also includes the compiler's libstdc++, and names its Debian package.
+deb tarball: export PATH := /usr/bin:$(PATH)
 deb: ## build a Debian package, build/raftd_VERSION_ARCHITECTURE.deb
 	@.ci/setup $(or $(FOREIGN),deb)
 	rm -rf build/deb/root

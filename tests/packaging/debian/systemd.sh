@@ -14,7 +14,7 @@ finish() {
 diagnose() {
     in_container journalctl --no-pager -n 30
 }
-make deb DEB_BUILD=build >"$log" 2>&1 || { cat "$log"; fail "the package is made"; }
+make deb >"$log" 2>&1 || { cat "$log"; fail "the package is made"; }
 cp "$(tail -n 1 "$log")" "$work/raftd.deb"
 
 mkdir "$work/image"
