@@ -11,7 +11,6 @@ runs:
       run: |
         git config --global --add safe.directory "$GITHUB_WORKSPACE"
         apt-get -q -y install --no-install-recommends make gcc ccache
-        echo /usr/lib/ccache >>"$GITHUB_PATH"
         echo CCACHE_MAXSIZE=1G >>"$GITHUB_ENV"
     # tests/fetch gets actionlint, compose 2, CoreDNS, Traefik and Vault with it.
     - uses: mamba-org/setup-micromamba@v2
@@ -19,6 +18,11 @@ runs:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
         generate-run-shell: false
+    # The folder that is added last comes first, so ccache runs the fetched compiler.
+    - shell: bash
+      run: |
+        .ci/toolchain >>"$GITHUB_PATH"
+        echo /usr/lib/ccache >>"$GITHUB_PATH"
     - uses: actions/cache@v4
       with:
         path: |
