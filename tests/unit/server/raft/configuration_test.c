@@ -9,6 +9,7 @@
 /* A history with configurations of 1, 2, 3, ... voters at these indexes. */
 static struct configuration_history history_of(size_t count, const raft_index *indexes) {
     struct configuration_history history;
+    memset(&history, 0xA5, sizeof history); /* The stack may hold zeros by chance. */
     configuration_init(&history);
     for (size_t i = 0; i < count; i++) {
         struct raft_configuration configuration = harness_configuration(i + 1, 0);

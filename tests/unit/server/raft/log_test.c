@@ -9,6 +9,7 @@
 /* A log of entries with these terms, one digit each. */
 static struct log log_of(const char *terms) {
     struct log log;
+    memset(&log, 0xA5, sizeof log); /* The stack may hold zeros by chance. */
     log_init(&log);
     for (size_t i = 0; i < strlen(terms); i++) {
         log_append(&log, (struct raft_entry_id){i + 1, (raft_term)(terms[i] - '0')}, 100 + (uint32_t)i);
