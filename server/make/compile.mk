@@ -60,6 +60,8 @@ HARDENING := -fPIC -fvisibility=hidden -fstack-protector-strong -fstack-clash-pr
 TARGET := $(shell $(CC) -dumpmachine)
 HARDENING += $(if $(filter x86_64-%,$(TARGET)),-fcf-protection) $(if $(filter aarch64-%,$(TARGET)),-mbranch-protection=standard)
 HARDENING += $(if $(filter-out -O0,$(OPTIMIZE)),-D_FORTIFY_SOURCE=2)
+# A user may link the static libraries with Debian 12's linker. It turns a newer assembler's relaxable push into a call, without an error.
+RELOCATIONS := $(if $(filter x86_64-%,$(TARGET)),-Wa$(comma)-mrelax-relocations=no)
 HARDENED_LINK := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 else
 # The SQLite library links these in every build.
@@ -76,7 +78,7 @@ LIGHTLY_OPTIMIZED := %_random_test.c tests/simulation/% tests/unit/server/cluste
 RANDOMIZED := $(LIGHTLY_OPTIMIZED) tests/raft/thesis/random% tests/raft/thesis/cluster% tests/fuzz/vector_fuzz.c
 UNOPTIMIZED = $(strip $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/% tests/crash/%,$(filter-out tests/unit/server/cluster.c,$<)), \
     $(filter-out $(RANDOMIZED),$(filter tests/unit/% tests/raft/% tests/fuzz/%,$<))))
-ALL_CFLAGS := $(STANDARD) -D_GNU_SOURCE -DRAFTD_VERSION='"$(VERSION)"' '-ffile-prefix-map=$(CURDIR)=.' -I. $(WARNINGS) $(OPTIMIZE) $(HARDENING) $(SANITIZE_FLAGS) -pthread $(CFLAGS)
+ALL_CFLAGS := $(STANDARD) -D_GNU_SOURCE -DRAFTD_VERSION='"$(VERSION)"' '-ffile-prefix-map=$(CURDIR)=.' -I. $(WARNINGS) $(OPTIMIZE) $(HARDENING) $(RELOCATIONS) $(SANITIZE_FLAGS) -pthread $(CFLAGS)
 ALL_LDFLAGS := $(HARDENED_LINK) $(SANITIZE_FLAGS) $(SANITIZE_LINK) -pthread $(LDFLAGS)
 LIBS := -lmicrohttpd -lnghttp2 -lcurl -lgnutls -lleveldb -lcjson
 # Only the program reads etcd's options and hashes passwords, so libraftd does without these.

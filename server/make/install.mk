@@ -101,8 +101,7 @@ uninstall: uninstall-libraries ## remove what install installed
 
 # The package has its own build directory, so that it leaves other builds unchanged.
 DEB_BUILD ?= build/deb
-# Debian's own tools build the package and the tarball. Both have static libraries, and Debian 12's linker corrupts the code of a newer
-# assembler without an error. The tarball also includes the compiler's libstdc++, and names its Debian package.
+# Debian's own tools build the package and the tarball. The tarball includes the compiler's libstdc++, and names its Debian package.
 deb tarball: export PATH := /usr/bin:$(PATH)
 deb: ## build a Debian package, build/raftd_VERSION_ARCHITECTURE.deb
 	@.ci/setup $(or $(FOREIGN),deb)
