@@ -12,6 +12,7 @@ runs:
         git config --global --add safe.directory "$GITHUB_WORKSPACE"
         apt-get -q -y install --no-install-recommends make gcc ccache
         echo CCACHE_MAXSIZE=1G >>"$GITHUB_ENV"
+        echo 'CCACHE_COMPILERCHECK=%compiler% --version' >>"$GITHUB_ENV" # Each job writes the compiler's wrapper anew.
     # tests/fetch gets actionlint, compose 2, CoreDNS, Traefik and Vault with it.
     - uses: mamba-org/setup-micromamba@v2
       with:
