@@ -23,7 +23,7 @@ export SOURCE_DATE_EPOCH CCACHE_DISABLE=1 # A cache would return the first build
 mkdir -p "$work/here/build" "$work/somewhere/further/away"
 git ls-files -z | xargs -0 cp --parents --target-directory "$work/somewhere/further/away"
 # The first build reuses this tree's objects. Man pages are generated again, since they contain the date of the last commit.
-rm -rf build/deb/{man3,raftd.8,raftctl.1}
+rm -rf build/deb/man3 build/deb/*.[18]
 { make dist "DIST=$work/here/build" && make -C "$work/somewhere/further/away" deb; } >"$work/log" 2>&1 || { cat "$work/log"; fail "the package cannot be made"; }
 package=$(cd "$work/somewhere/further/away/build" && echo raftd_*.deb)
 cmp "$work/here/build/$package" "$work/somewhere/further/away/build/$package" || fail "two builds differ"
