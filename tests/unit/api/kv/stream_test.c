@@ -81,6 +81,10 @@ START_TEST(malformed_ids_are_rejected) {
         snprintf(id, sizeof id, "%s%s", scope.hash, tails[i]);
         ck_assert_msg(!kv_stream_id_parse(json_span_of(id), &scope, &position, key), "%s", id);
     }
+    const int length = snprintf(id, sizeof id, "%s-1-2-pAAA", scope.hash);
+    ck_assert(kv_stream_id_parse((struct json_span){id, (size_t)length}, &scope, &position, key));
+    ck_assert_msg(!kv_stream_id_parse((struct json_span){id, (size_t)length + 1}, &scope, &position, key),
+                  "NUL is no letter");
     for (int size = PAIR_KEY_SIZE_MAX; size <= PAIR_KEY_SIZE_MAX + 1; size++) {
         snprintf(id, sizeof id, "%s-1-2-p%0*d", scope.hash, (4 * (size - 2) + 2) / 3, 0);
         ck_assert(kv_stream_id_parse(json_span_of(id), &scope, &position, key) == (size == PAIR_KEY_SIZE_MAX));
