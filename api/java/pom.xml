@@ -5,7 +5,7 @@
 
     <groupId>raftd</groupId>
     <artifactId>raftd-client</artifactId>
-    <version>1.2.0</version>
+    <version>2.0.0</version>
 
     <name>raftd client</name>
     <description>The client for raftd: keys, watches, locks and elections, without dependencies.</description>

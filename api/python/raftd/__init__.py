@@ -9,7 +9,7 @@ from ._registration import AsyncRegistration, Registration
 from ._types import Consistency, Delete, Entry, Event, Put, Reset, Response, Synced
 from ._watch import AsyncQueryWatch, AsyncWatch, QueryWatch, Watch
 
-__version__ = "1.2.0"
+__version__ = "2.0.0"
 
 __all__ = [
     "Client", "Lock", "Mirror", "QueryWatch", "Registration", "Watch",
