@@ -107,4 +107,4 @@ check-format: ## check the layout of C files
 help:
 	@awk -v first='all cluster format install test test-full' -f server/make/help.awk $(filter Makefile %.mk,$(MAKEFILE_LIST))
 	@echo Variables
-	@echo '  V=1  CC=clang  CFLAGS=-g  SANITIZE=address,undefined|thread  WERROR=1  BUILD=folder  PREFIX= DESTDIR=  FUZZ_SECONDS=60'
+	@echo '  V=1  CC=clang-22  CFLAGS=-g  SANITIZE=address,undefined|thread  WERROR=1  BUILD=folder  PREFIX= DESTDIR=  FUZZ_SECONDS=60'

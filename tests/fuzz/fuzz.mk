@@ -59,4 +59,4 @@ fuzzers: $(FUZZERS:%=fuzz-%)
 ##@ Search for bugs
 fuzz: ## run each fuzz target for FUZZ_SECONDS (60); FUZZ_RUNS=N: the same N inputs every time
 	@.ci/setup fuzz || true
-	@$(MAKE) --no-print-directory CC=clang BUILD=$(FUZZ_BUILD) SANITIZE=fuzzer-no-link,address,undefined $(FUZZ_GOAL)
+	@$(MAKE) --no-print-directory CC=clang-22 BUILD=$(FUZZ_BUILD) SANITIZE=fuzzer-no-link,address,undefined $(FUZZ_GOAL)

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from clang.cindex import Cursor, CursorKind, Diagnostic, Index, StorageClass, TypeKind
 
 # Debian's libclang does not find its own headers, such as stddef.h.
-FLAGS = ["-std=c2x", "-D_GNU_SOURCE", '-DRAFTD_VERSION=""', "-I.", "-Ibuild/include",
-         *(f"-idirafter{headers}" for headers in sorted(pathlib.Path("/usr/lib/clang").glob("*/include")))]
+FLAGS = ["-std=c23", "-D_GNU_SOURCE", '-DRAFTD_VERSION=""', "-I.", "-Ibuild/include",
+         "-idirafter/usr/lib/clang/22/include"]
 INVARIANTS = b"/* -- Invariants -- */"  # The rest of a file only checks, and decides nothing.
 SWITCH = pathlib.Path(__file__).with_name("switch.h")
 SPACE_OF_A_WRAP = re.compile(r"(?<=[(\[{]) | (?=[)\]}]|->)|(?<!,) (?=\.)|(?<=\)) (?=\w)")  # In brackets, before a member, after a cast.

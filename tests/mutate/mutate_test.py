@@ -276,7 +276,7 @@ class MutateTest(unittest.TestCase):
 
     def test_without_its_package_it_says_what_to_install(self) -> None:
         result = subprocess.run([sys.executable, "-S", *RUN[1:]], cwd=self.tree, capture_output=True, text=True, check=False)
-        self.assertIn("apt-get install python3-clang", result.stderr)
+        self.assertIn("apt-get install python3-clang-22", result.stderr)
         self.assertEqual(result.returncode, 2)
 
 
