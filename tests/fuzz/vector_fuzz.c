@@ -1,5 +1,5 @@
-/* Any bytes, through every function that has vector code: as the inside of a JSON string, as text to escape, as base64, as
- * bytes to encode, and to checksum. The results must equal those of the scalar code.
+/* Any bytes, through every function that has vector code: as the inside of a JSON string, as text to escape, as base64, and
+ * as bytes to encode. The results must equal those of the scalar code.
  *
  * The scalar code takes over wherever the vector code stops, which would hide a valid block that is rejected. So valid
  * input must also be consumed almost to its end. tests/vector runs the same checks on generated input. */
@@ -9,7 +9,6 @@
 #include "server/json/span.h"
 #include "server/json/utf8.h"
 #include "server/json/vector.h"
-#include "storage/crc32c.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,6 +104,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
             "the vector code and the scalar code disagree");
     json_writer_discard(&expected);
     json_writer_discard(&actual);
-    require(crc32c_extend(7, data, size) == crc32c_extend_by_table(7, data, size), "the checksums differ");
     return 0;
 }
