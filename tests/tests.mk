@@ -230,9 +230,8 @@ production-faults: all linear $(BUILD)/tests/cluster/hold_sync.so | $(SETUP)-fau
 	@RAFTD=$(abspath $(or $(RAFTD),$(BUILD)/raftd)) LINEAR=$(abspath $(BUILD)/linear) TEST_LIBRARIES=$(abspath $(BUILD)/tests/cluster) \
 	    python3 -B tests/cluster/production/run.py --seconds $$((60 * $(or $(FAULT_MINUTES),0))) || [ $$? = 77 ]
 
-# Every program that `make test-full` runs.
-.PHONY: test-programs unit-programs quick-programs thread-programs crash-programs
-test-programs: all libraries preloads unit-programs
+# The programs of the tests, without a run.
+.PHONY: unit-programs quick-programs thread-programs crash-programs
 unit-programs: quick-programs crash-programs $(long_units)
 quick-programs: linear simulate-program $(BUILD)/scenarios $(FUZZERS:%=$(BUILD)/tests/fuzz/%_replay) \
     $(quick_units) $(thesis_tests) $(linear_tests)
@@ -249,6 +248,7 @@ test-full: | $(SETUP)-test ## run those and all other real clusters, power failu
 
 runner-tests:
 	@$(run_test) support/runner_test python3 -B tests/support/runner_test.py -v
+	@$(run_test) support/skipped_steps_test python3 -B tests/support/skipped_steps_test.py -v
 
 sanitized-tests: ## run the unit tests with sanitizers
 	@$(UNLESS_DRY) tests/summarize sh -c 'status=0; \
