@@ -127,7 +127,7 @@ export interface ServiceState extends State {
    * `Refused` ends the timer; after any other failure, it runs again later.
    *
    * Deleting the key cancels the timer, and `expire` replaces it. So does `schedule`, also in the timer's own handler, which makes it
-   * recur. The cluster needs feature level 7. Throws in a query.
+   * recur. Throws in a query.
    */
   schedule(key: string, command: { op: string; [argument: string]: any }, when: ScheduleOptions): void;
 }
@@ -135,7 +135,7 @@ export interface ServiceState extends State {
 export interface RangeOptions {
   /** The lowest key to visit, or with `reverse` the highest. "" is no bound. */
   start?: string | undefined;
-  /** Visits the keys in descending order. It needs raftd 0.8.0. */
+  /** Visits the keys in descending order. */
   reverse?: boolean | undefined;
 }
 

@@ -23,8 +23,6 @@ export class FakeNode {
   roundTrips = 0;
   /** Length after which the list of a `continue` ends early. */
   listMax = Infinity;
-  /** The members of each request that a node before 0.8.0 does not send. */
-  features = { may_reverse: true, may_schedule: true };
   /** The last response to a request. */
   response;
   #protocol;
@@ -101,7 +99,7 @@ export class FakeNode {
     this.#sortedKeys = undefined;
     this.#outcomes = [];
     this.#timers = request.timers;
-    this.response = JSON.parse(this.#protocol.respond(encode({ ...request, ...this.features, cached: this.#isCached[request.do] })));
+    this.response = JSON.parse(this.#protocol.respond(encode({ ...request, cached: this.#isCached[request.do] })));
     this.#applyOutcomes(this.response.outcomes);
     this.#visible = undefined;
     assert.ok(this.#outcomes.length > 0);
@@ -118,7 +116,7 @@ export class FakeNode {
       }
       for (const [key, ttl] of Object.entries(outcome.expire ?? {})) entries.set(key, { json: entries.get(key).json, ttl });
       for (const [key, atMs] of Object.entries(outcome.schedule ?? {})) {
-        assert.ok(this.features.may_schedule && Number.isSafeInteger(atMs) && !Object.hasOwn(outcome.expire ?? {}, key));
+        assert.ok(Number.isSafeInteger(atMs) && !Object.hasOwn(outcome.expire ?? {}, key));
         entries.set(key, { json: entries.get(key).json, ttl: null, atMs });
       }
       this.#outcomes.push(outcome);
@@ -141,7 +139,6 @@ export class FakeNode {
       const first = countKeysBelow(keys, scan.start);
       return { ...head, entries: listEntries(first, first + limit), more: first + limit < keys.length };
     }
-    assert.ok(this.features.may_reverse);
     const end = scan.before === null ? keys.length : countKeysBelow(keys, scan.before);
     return { ...head, entries: listEntries(Math.max(end - limit, 0), end).reverse(), more: end > limit };
   }

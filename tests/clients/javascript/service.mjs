@@ -381,21 +381,19 @@ test("the pages of a drained queue do not fill the cache", () => {
 });
 
 test("a range takes a start or options, and rejects others", () => {
-  const list = (range, features) => {
+  const list = (range) => {
     const node = new FakeNode({ run: (state) => [...state.keys("a", range)].join() });
     for (const key of ["a", "a1", "a2", "b"]) node.entries.set(key, { json: "1", ttl: null });
-    node.features = features ?? node.features;
     const { result, refused } = node.query(RUN);
     return result ?? refused;
   };
-  for (const range of ["a1", { start: "a1" }, { start: "a1", reverse: false }]) assert.equal(list(range, {}), "a1,a2");
+  for (const range of ["a1", { start: "a1" }, { start: "a1", reverse: false }]) assert.equal(list(range), "a1,a2");
   for (const start of [undefined, "", "a2", "c"]) assert.equal(list({ start, reverse: true }), "a2,a1,a");
   assert.equal(list({ start: "A", reverse: true }), "");
   assert.match(list({ reversed: true }), /unknown option "reversed"; the options are: start, reverse/);
   assert.match(list({ reverse: "false" }), /reverse must be a boolean, not string/);
   assert.match(list({ start: 1, reverse: true }), /a key must be a string, not number/);
   assert.match(list(["a1"]), /the options must be an object/);
-  assert.match(list({ reverse: true }, {}), /upgrade this node to raftd 0.8.0/);
 });
 
 test("a Machine has neither descending ranges nor timers", () => {

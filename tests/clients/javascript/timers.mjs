@@ -103,14 +103,10 @@ test("bad input is an error that names the cause, and changes nothing", () => {
   assert.match(outcome.refused, /line \d+: state.schedule: unknown option/);
 });
 
-test("schedule names the cure where timers are not allowed", () => {
+test("a query cannot schedule", () => {
   const node = makeNode();
   const command = script(schedule("key", { afterMs: 1 }));
   assert.match(node.query(command).refused, /state.schedule is available only in a command/);
-  node.features = { may_schedule: false };
-  assert.match(node.propose(command)[0].refused, /needs feature level 7; upgrade all nodes, and run `raftctl upgrade`/);
-  node.features = {};
-  assert.match(node.propose(command)[0].refused, /needs raftd 0.8.0, but this node is older/);
 });
 
 test("the last of schedule, expire and delete wins, and a write keeps a timer", () => {

@@ -20,7 +20,7 @@ for await (const { result } of db.watchQuery<string[]>({ op: "seats" }, { consis
 (await db.waitFor<string[]>({ op: "seats" }, { until: (seats) => seats.length, timeoutMs: 1000 })).result.join();
 export const readRefusalCode = (error: declared.Rejected): string | undefined => error.refusal?.code;
 
-// A subclass and a mock with the signatures of 0.5.0.
+// A subclass and a mock may have fewer parameters.
 export class Subclass extends declared.Client {
   override add(key: string, by?: number | bigint): Promise<number | bigint> {
     return super.add(key, by);

@@ -57,7 +57,6 @@ class Keys:
 class FakeNode:
     def __init__(self, service: Service) -> None:
         self.keys = Keys()  # The next request reads and changes these.
-        self.features = {"may_reverse": True, "may_schedule": True}  # A node of 0.7.0 has none.
         self.reads = 0
         self.response: dict[str, Any] = {}  # The last one.
         self.max_items = 1 << 20  # A list ends early after these.
@@ -78,7 +77,7 @@ class FakeNode:
         outcomes: list[Any] = []
         while rest := commands[len(outcomes):]:
             request = {"do": "prepare", "index": 1 + len(outcomes), "cached": True, "commands": rest}
-            outcomes += self.send(json.dumps(request | self.features | members))
+            outcomes += self.send(json.dumps(request | members))
             members = {}
         return outcomes
 
@@ -87,11 +86,10 @@ class FakeNode:
         keys = keys or sorted(self.keys.timers, key=lambda key: (self.keys.timers[key], key))
         request = {"do": "prepare", "index": 1, "cached": True, "commands": [self.keys.values[key] for key in keys],
                    "timers": [{"key": key, "at_ms": self.keys.timers[key]} for key in keys]}
-        return self.send(json.dumps(request | self.features | members), keys)
+        return self.send(json.dumps(request | members), keys)
 
     def query(self, query: Any, cached: bool = False, **members: Any) -> Any:
-        features = {name: value for name, value in self.features.items() if name != "may_schedule"}
-        [outcome] = self.send(json.dumps({"do": "query", "cached": cached, "query": query} | features | members))
+        [outcome] = self.send(json.dumps({"do": "query", "cached": cached, "query": query} | members))
         return outcome
 
     def watch(self, query: Any, cached: bool = False) -> tuple[Any, Any]:
@@ -103,7 +101,6 @@ class FakeNode:
             return self._request
         response = self.response = json.loads(text)
         for outcome in response.get("outcomes", ()):
-            assert "schedule" not in outcome or self.features.get("may_schedule")
             if self._timer_keys and ("result" in outcome or "refusal" in outcome):
                 self.keys.apply({"delete": [self._timer_keys[len(self._outcomes)]]})
             self._outcomes.append(outcome)
@@ -111,7 +108,6 @@ class FakeNode:
         if "get" in response:
             members = {"values": [self.keys.get_text(key) for key in response["get"][:self.max_items]]}
         elif "before" in (scan := response.get("scan", {})):
-            assert self.features.get("may_reverse")
             members = self.keys.scan_down(scan["prefix"], scan["before"], min(scan["limit"], self.max_items))
         elif scan:
             members = self.keys.scan(scan["prefix"], scan["start"], min(scan["limit"], self.max_items))

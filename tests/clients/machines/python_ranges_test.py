@@ -42,16 +42,8 @@ class PythonDescendingTest(ServiceTest):
         self.assertEqual(outcome["result"], list(range(1999, -1, -1)))
         self.assertLess(scan_down.call_count, 6 * 2000)
 
-    def test_an_older_node_fails_even_if_all_keys_are_cached(self) -> None:
-        self.fill(3)
-        self.node.features = {}
-        self.propose(list)
-        self.check_error(lambda state: state.items(reverse=True), "upgrade this node to raftd 0.8.0$")
-        self.assertRegex(self.node.query(RUN)["refused"], "upgrade this node to raftd 0.8.0$")
-
-    def test_descending_lookups_share_reads_under_an_older_node(self) -> None:
+    def test_descending_lookups_share_reads(self) -> None:
         self.fill(10_000)
-        self.node.features = {}
         patch.object(_cache, "MAX_BYTES", 500_000).start()
         self.assertIn("result", self.propose(lambda state: [state[f"msg/{number:06}"] for number in reversed(range(10_000))]))
         self.assertLessEqual(self.node.reads, 200)

@@ -99,10 +99,6 @@ class PythonScheduleTest(TimerTest):
                     state.schedule("t", command, after=after)
         self.assertEqual(self.propose(schedule), {"result": None})
 
-    def test_the_cluster_must_allow_timers(self) -> None:
-        for self.node.features, cause in (({"may_schedule": False}, "feature level 7"), ({}, "0.8.0, but this node is older")):
-            self.check_error(self.make_scheduler(t=1), f"{cause}; upgrade all nodes, and run `raftctl upgrade`$")
-
     def test_neither_a_query_nor_a_machine_can_schedule(self) -> None:
         self.body = self.make_scheduler(t=1)
         self.assertIn("only a command", self.node.query(RUN)["refused"])

@@ -74,7 +74,7 @@ class Driver:
     def _send(self, do: str, **members: Any) -> tuple[list[Any], Any]:
         """Applies the outcomes of a request. Returns their summaries, and the reported reads."""
         outcomes: list[Any] = []
-        response = self._pipe.call(do, may_reverse=True, may_schedule=True, **members)
+        response = self._pipe.call(do, **members)
         while True:
             for outcome in response.get("outcomes", ()):
                 if "timers" in members and ("result" in outcome or "refusal" in outcome):

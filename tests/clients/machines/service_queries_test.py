@@ -17,7 +17,7 @@ from processes import list_children
 from raftctl import assert_healthy
 from support import ENVIRONMENT, JAVASCRIPT, PYTHON, MachineTest, edit
 
-RELEASE = "8953d480"  # 0.7.0, whose libraries allow no second process.
+RELEASE = "b9df0384"  # 1.2.0, whose libraries need `may_reverse` in each request.
 PID = {"op": "pid"}
 
 
@@ -125,7 +125,7 @@ class QueryTests:
         self.assertIn("a second process of the program", assert_healthy(leader))
         self.check_single_process(leader)
 
-    def test_earlier_library_serves(self) -> None:
+    def test_library_of_the_previous_release_serves(self) -> None:
         archive = subprocess.run(["git", "-C", ROOT, "archive", RELEASE, "api/python", "api/javascript"], capture_output=True, check=False)
         if archive.returncode != 0:
             self.skipTest(f"{RELEASE} is not in this clone's history")
@@ -136,7 +136,9 @@ class QueryTests:
         [node] = cluster.nodes
         node.environment["PYTHONPATH"] = str(self.folder / "api/python")
         cluster.start()
-        self.check_single_process(node)
+        self.put(node, {"a/1": 1, "a/2": 2})
+        for send in node.query, node.propose:
+            self.assertEqual(self.get_result(send({"op": "newest", "prefix": "a/", "start": "", "limit": 1})), [["a/2", 2]])
         watch, _ = self.watch_room(node, "b")
         self.put(node, {"b": 2})
         wait_for(lambda: watch.result == [2], "the watch has the change")
@@ -181,7 +183,7 @@ class JavaScriptQueryTest(QueryTests, MachineTest):
     language = JAVASCRIPT
     without_second = "{ queryProcess: false }"
 
-    def test_unknown_option_gets_only_a_warning(self) -> None:
+    def test_unknown_option_is_rejected(self) -> None:
         result = self.run_with_option("{ query_process: false }")
-        self.assertEqual(result.returncode, 0, result.stderr)
-        self.assertIn('ignores the option "query_process"', result.stderr)
+        self.assertEqual(result.returncode, 1, result.stderr)
+        self.assertIn('TypeError: unknown option "query_process"', result.stderr)

@@ -149,7 +149,11 @@ class StateTests:
         source.apply(script(["set", "k", [1]]))
         for foreign in ({"apple": ["red"]}, [1], [{"values": {"k": 1}}], None):
             self.assertIn("refused", target.call("restore", snapshot=foreign))
-        self.assertTrue(target.call("restore", **source.call("snapshot"))["restored"])
+        source.call("freeze")
+        chunks = []
+        while "chunk" in (response := source.call("chunk")):
+            chunks.append(response["chunk"])
+        self.assertTrue(target.call("restore", snapshot=chunks)["restored"])
         self.assertEqual(target.apply(script(EVERYTHING))["result"], [[["k", [1]]]])
 
     def test_a_full_state_gets_507_until_keys_are_deleted(self) -> None:

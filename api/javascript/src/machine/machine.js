@@ -100,15 +100,12 @@ export class Service {
   }
 }
 
-/**
- * Unknown options get only a warning, because releases before 0.9.0 accepted any second argument.
- * @param {{ queryProcess?: boolean } | undefined} options
- */
+/** @param {{ queryProcess?: boolean } | undefined} options */
 function parseServiceOptions(options) {
   const { queryProcess = true, ...unknown } = options ?? {};
   if (typeof queryProcess !== "boolean") throw new TypeError(`queryProcess must be a boolean, not ${typeof queryProcess}`);
   const [name] = Object.keys(unknown);
-  if (name !== undefined) writeLog(`warning: a service ignores the option "${name}"; its only option is queryProcess\n`);
+  if (name !== undefined) throw new TypeError(`unknown option "${name}"; the only option of a service is queryProcess`);
   return { queryProcess };
 }
 

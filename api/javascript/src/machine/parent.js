@@ -3,7 +3,7 @@ import { existsSync, fstatSync, readFileSync, statSync } from "node:fs";
 
 /** @typedef {{ pid: number, name: string }} Ancestor */
 
-/** Returns true also if that is unknown. A node before 0.7.0 sets no variable, and a wrapper may clear it. */
+/** Returns true also if that is unknown. A wrapper may have cleared the node's variable. */
 export function isStartedByNode() {
   if (!fstatSync(0).isFIFO()) return false;
   if ("RAFTD_RESPONSE_PIPE" in process.env) return true;

@@ -67,9 +67,7 @@ export class Protocol {
         return this.#restoreChunks([message.chunk]);
       case "restore_end":
         return this.#restoreChunks([]);
-      case "snapshot": // A node of 0.5.0 takes the snapshot in one message.
-        return JSON.stringify({ snapshot: this.#readAllChunks() });
-      case "restore":
+      case "restore": // A snapshot that was stored without chunks.
         return this.#restoreChunks([message.snapshot].flat());
       default:
         throw new Error(`unknown message from the node: ${message.do}`);
@@ -113,14 +111,6 @@ export class Protocol {
   #formatSizeAndDue() {
     const due = this.#store.nextDeadline;
     return `,"size_bytes":${this.#store.bytes}${due === null ? "" : `,"due_ms":${due}`}`;
-  }
-
-  #readAllChunks() {
-    const chunks = [];
-    this.#store.freeze();
-    for (let chunk; (chunk = this.#store.readChunk()); ) chunks.push(chunk);
-    this.#store.release();
-    return chunks;
   }
 
   /** @param {unknown[]} chunks */

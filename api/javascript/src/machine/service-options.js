@@ -6,13 +6,12 @@ import { quoteName } from "./values.js";
 
 /**
  * Returns the start and the direction of a loop. The caller checks the start.
- * @param {Range} range @param {boolean | undefined} mayReverse The member of the node's request.
+ * @param {Range} range
  */
-export function parseRange(range, mayReverse) {
+export function parseRange(range) {
   if (typeof range !== "object" || range === null) return { start: range, reverse: false };
   const { start = "", reverse = false } = checkOptions("a range", range, ["start", "reverse"]);
   if (typeof reverse !== "boolean") throw explain(new TypeError(`reverse must be a boolean, not ${typeof reverse}`));
-  if (reverse && !mayReverse) throw explain(new Error("reverse needs a newer node; upgrade this node to raftd 0.8.0"));
   return { start, reverse };
 }
 

@@ -13,7 +13,6 @@ import { Report } from "./service-report.js";
 /** @typedef {import("./service-state.js").Host} Host */
 /** @typedef {import("./service-report.js").Kind} Kind */
 /** @typedef {{ key: string, at_ms: number }} Timer */
-/** @typedef {{ cached: boolean, may_reverse?: boolean, may_schedule?: boolean }} Request The members that both kinds may have. */
 /**
  * @typedef {object} Batch The progress of one `prepare`.
  * @property {Host} host
@@ -106,11 +105,11 @@ export class ServiceProtocol {
     });
   }
 
-  /** @param {Kind} kind @param {ServiceCache} keys @param {Request} message @returns {Host} */
-  #makeHost(kind, keys, message) {
+  /** @param {Kind} kind @param {ServiceCache} keys @returns {Host} */
+  #makeHost(kind, keys) {
     /** @type {Host["onWarning"]} */
     const onWarning = (op, text) => this.#report.addWarning(kind, op, text);
-    return { handlers: this.#handlers, keys, maySchedule: message.may_schedule, mayReverse: message.may_reverse, onWarning };
+    return { handlers: this.#handlers, keys, onWarning };
   }
 
   /**
@@ -126,7 +125,7 @@ export class ServiceProtocol {
 
   /**
    * Adds the outcome. Returns the reads of a watched query as JSON, or `undefined` if any change may affect it.
-   * @param {Request & { query: any, watched?: boolean }} message
+   * @param {{ cached: boolean, query: any, watched?: boolean }} message
    */
   #serveQuery(message) {
     const { cached, query, watched } = message;
@@ -137,7 +136,7 @@ export class ServiceProtocol {
     let outcome;
     try {
       if (this.#hasInvalidInteger) throwEmbeddedError(query);
-      outcome = runQuery(this.#makeHost("query", this.#queryCache, message), query, { reads }).outcome;
+      outcome = runQuery(this.#makeHost("query", this.#queryCache), query, { reads }).outcome;
     } catch (error) {
       outcome = this.#reportFailure("query", error, query);
       if (reads && !isDeliberateRefusal(outcome)) reads = undefined; // An error may have a cause outside of the keys.
@@ -149,14 +148,14 @@ export class ServiceProtocol {
     return isLate ? undefined : reads?.encode();
   }
 
-  /** @param {Request & { index: number, expired?: string[], commands: any[], timers?: Timer[] }} message */
+  /** @param {{ cached: boolean, index: number, expired?: string[], commands: any[], timers?: Timer[] }} message */
   #prepareBatch(message) {
     const { cached, expired = [], commands, timers } = message;
     if (!cached) this.#commandCache.clear();
     for (const key of expired) this.#commandCache.set(toSortable(key), undefined);
     this.#commandCache.lookahead = new Lookahead(commands);
     /** @type {Batch} */
-    const batch = { host: this.#makeHost("command", this.#commandCache, message), index: message.index, changed: new Set() };
+    const batch = { host: this.#makeHost("command", this.#commandCache), index: message.index, changed: new Set() };
     let begun = 0;
     const runCommands = () => {
       let now = performance.now();

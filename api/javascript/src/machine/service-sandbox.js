@@ -29,7 +29,7 @@ export class ServiceSandbox {
 
   /** @param {ReturnType<typeof import("./handlers.js").makeHandlers>} handlers */
   constructor(handlers) {
-    this.#host = { handlers, keys: viewKeys(this.#store), maySchedule: true, mayReverse: true, onState: new Warnings().watchArguments };
+    this.#host = { handlers, keys: viewKeys(this.#store), onState: new Warnings().watchArguments };
   }
 
   /** @param {unknown} command */

@@ -3,7 +3,7 @@ import { explain } from "./refusal.js";
 import { reportLateUse } from "./service-async.js";
 import { findPrefixEnd, fromSortable, importKey } from "./service-keys.js";
 import { parseRange } from "./service-options.js";
-import { checkSupport, computeDueMs, copyCommand } from "./service-timers.js";
+import { computeDueMs, copyCommand } from "./service-timers.js";
 import { getSuccessor } from "./sorted-map.js";
 import { guardState, Transaction } from "./transaction.js";
 import { describeLoss } from "./values.js";
@@ -14,8 +14,6 @@ import { describeLoss } from "./values.js";
  * @typedef {object} Host The surroundings of a request's handlers, under a node or in a sandbox.
  * @property {ReturnType<typeof import("./handlers.js").makeHandlers>} handlers
  * @property {Keys} keys
- * @property {boolean | undefined} maySchedule A node before 0.8.0 does not send it.
- * @property {boolean | undefined} mayReverse A node before 0.8.0 does not send it.
  * @property {Call["onWarning"]} [onWarning]
  * @property {(state: object, op: string) => void} [onState] Gets each state before its handler does.
  */
@@ -116,7 +114,6 @@ export class ServiceState {
     this.#checkOpen();
     const sortable = importKey(key);
     if (!this.#call.stamp) throw explain(new TypeError("state.schedule is available only in a command"));
-    checkSupport(this.#host.maySchedule);
     const dueMs = computeDueMs(options, this.now);
     this.set(key, copyCommand(this.#host.handlers.commands, key, command));
     (this.#call.dueTimes ??= new Map()).set(sortable, dueMs);
@@ -171,7 +168,7 @@ export class ServiceState {
   #openLoop(prefix, range, surplus) {
     if (surplus?.reverse) throw explain(new TypeError("reverse belongs in the second argument: { start, reverse: true }"));
     const transaction = this.#getTransaction();
-    const { start, reverse } = parseRange(range, this.#host.mayReverse);
+    const { start, reverse } = parseRange(range);
     const first = importKey(prefix);
     this.#call.reads?.prefixes.add(first);
     if (!reverse) return transaction.keys(first, importKey(start));

@@ -10,13 +10,6 @@ const MIN_TIME_MS = 1e12;
 /** In 5138. In microseconds, it is in 1973. */
 const MAX_TIME_MS = 1e14;
 
-/** @param {boolean | undefined} maySchedule The member of the `prepare`. */
-export function checkSupport(maySchedule) {
-  if (maySchedule) return;
-  const need = maySchedule === undefined ? "raftd 0.8.0, but this node is older" : "feature level 7";
-  throw explain(new Error(`state.schedule needs ${need}; upgrade all nodes, and run \`raftctl upgrade\``));
-}
-
 /**
  * Returns the first millisecond since 1970 at which `state.now` is at least the timer's time.
  * @param {{ afterMs?: number, at?: number }} options @param {number} now

@@ -49,7 +49,7 @@ function interceptCalls(name, replacement) {
   Reflect.set(fs, name, new Proxy(Reflect.get(fs, name), { apply: (original, _, args) => replacement(original, args) }));
 }
 
-/** Switches to the node's separate pipe for responses. An older node has none, and a wrapper may have replaced either pipe. */
+/** Switches to the node's separate pipe for responses. A wrapper may have replaced either pipe. */
 function claimResponsePipe() {
   if (hasOriginalPipes()) {
     responseFd = RESPONSE_PIPE_FD;

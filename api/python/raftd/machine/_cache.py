@@ -177,7 +177,7 @@ class Cache:
         """Fetches a page for a miss, if that is likely to pay. Returns whether the key is in a page now."""
         previous, self._last_miss = self._last_miss, key
         self._misses += 1
-        if key < previous and key[:-2] == previous[:-2]:  # The handler seems to count down. Nodes before 0.8.0 only scan up.
+        if key < previous and key[:-2] == previous[:-2]:  # The handler seems to count down.
             self._fetch_page(max(key[:-2], self._find_gap_start(key)), 101)  # All values of two digits, and the end of the page.
             return self._find_page(key) >= 0
         if self._may_fit_all() and self._misses > MIN_SCAN_KEYS + self._last_count // KEYS_PER_MISS:

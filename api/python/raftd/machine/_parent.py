@@ -5,7 +5,7 @@ from contextlib import suppress
 
 
 def is_started_by_node() -> bool:
-    """Returns True also if that is unknown. A node before 0.7.0 sets no variable, and a wrapper may clear it."""
+    """Returns True also if that is unknown. A wrapper may have cleared the node's variable."""
     if "RAFTD_RESPONSE_PIPE" in os.environ:
         return True
     ancestors = _list_ancestors()

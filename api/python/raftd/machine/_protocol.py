@@ -84,9 +84,7 @@ class Protocol:
                 return self._restore_chunks([message["chunk"]])
             case "restore_end":
                 return self._restore_chunks([])
-            case "snapshot":  # Nodes before 0.6.0 ignore "chunks".
-                return encode({"snapshot": list(self._store.freeze())})
-            case "restore":
+            case "restore":  # A snapshot that was stored without chunks.
                 return self._restore_chunks(message["snapshot"])
         raise Refused(f"unknown request {encode(message['do'])}")
 

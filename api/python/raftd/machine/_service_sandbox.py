@@ -79,7 +79,7 @@ class ServiceSandbox(Sandbox):
     def _call(self, handlers: Handlers, request: str, stamp: Message, timer_key: str | None = None) -> tuple[str, Changes]:
         handler, arguments = handlers.bind(decode(request), timer_key is not None)
         is_query = handlers is self._queries
-        stamp = stamp | {"time_ms": 0, "utc_ms": START_UTC_MS + self._time_ms, "handlers": handlers, "may_reverse": True, "may_schedule": True}
+        stamp = stamp | {"time_ms": 0, "utc_ms": START_UTC_MS + self._time_ms, "handlers": handlers}
         state = ServiceState(self._store.values, stamp)
         if timer_key is not None:
             state._hide_timer(timer_key)

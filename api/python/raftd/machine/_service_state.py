@@ -12,7 +12,7 @@ from ._errors import explain
 from ._json import InvalidValue
 from ._keys import MAX_KEY_BYTES, find_prefix_end
 from ._state import ABSENT, Message, State, Values
-from ._timers import check_support, compute_due_ms, copy_command
+from ._timers import compute_due_ms, copy_command
 from ._values import ALWAYS_VALID, check_types, describe_value
 
 MAX_INSERTIONS = 1000  # Sorting is faster than inserting more keys than these.
@@ -33,7 +33,6 @@ class ServiceState(State):
         key = self._normalize_key(key)
         if self._message["do"] == "query":
             raise explain(RuntimeError("only a command has state.schedule"))
-        check_support(self._message["may_schedule"])
         due_ms = compute_due_ms(after, at, lambda: self.now)
         self[key] = copy_command(self._message["handlers"], command)
         self._deadlines.pop(key, None)
@@ -78,8 +77,6 @@ class ServiceState(State):
             self._resolve_blind_writes()
 
     def _scan_down(self, prefix: str, start: str) -> Iterator[tuple[str, str]]:
-        if not self._message["may_reverse"]:
-            raise explain(RuntimeError("reverse=True needs a newer node; upgrade this node to raftd 0.8.0"))
         prefix, start = self._normalize_key(prefix), self._normalize_key(start)
         end = find_prefix_end(prefix)
         return self._merge_down(prefix, min(end, start + "\0") if start else end)

@@ -14,13 +14,6 @@ MIN_TIME = 10**9  # In 2001. As a delay, it is 31 years.
 MAX_TIME = 10**11  # In 5138. In milliseconds, it is in 1973.
 
 
-def check_support(may_schedule: bool | None) -> None:
-    if may_schedule is None:
-        raise explain(RuntimeError("state.schedule needs raftd 0.8.0, but this node is older; upgrade all nodes, and run `raftctl upgrade`"))
-    if not may_schedule:
-        raise explain(RuntimeError("state.schedule needs feature level 7; upgrade all nodes, and run `raftctl upgrade`"))
-
-
 def compute_due_ms(after: float | None, at: float | None, get_now: Callable[[], float]) -> int:
     """Returns the first millisecond since 1970 at which `state.now` is at least the timer's time."""
     if at is None and after is not None:
