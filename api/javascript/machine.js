@@ -1,4 +1,3 @@
-import { addCryptoGlobal } from "./src/machine/built-ins.js";
 import { isStartedByNode } from "./src/machine/parent.js";
 import { redirectOutput } from "./src/machine/stdio.js";
 
@@ -6,7 +5,4 @@ export { Machine, Service } from "./src/machine/machine.js";
 export { Refused } from "./src/machine/refusal.js";
 
 // The program may print before it calls `run`. Without a node, the import changes nothing.
-if (isStartedByNode()) {
-  addCryptoGlobal();
-  redirectOutput();
-}
+if (isStartedByNode()) redirectOutput();

@@ -208,10 +208,9 @@ class InstallTest(ClusterTest):
     def check_commonjs(self):
         """Requires the package without Node's support for ES modules, which Jest lacks. With that support, there is only one copy."""
         self.call("tsc", "--strict", "--skipDefaultLibCheck", "--module", "node16", "--target", "es2022", self.write("common.cts", COMMONJS))
-        requires_modules = self.call("node", "-p", "process.features.require_module") == "true\n"
-        self.assertEqual(self.call("node", *["--no-experimental-require-module"] * requires_modules, "common.cjs"), "99 function\n")
+        self.assertEqual(self.call("node", "--no-require-module", "common.cjs"), "99 function\n")
         same = 'import("raftd-client").then(({ Conflict }) => console.log(Conflict === require("raftd-client").Conflict))'
-        self.assertEqual(json.loads(self.call("node", "--no-warnings", "-e", same)), requires_modules)
+        self.assertEqual(self.call("node", "-e", same), "true\n")
 
     def test_transfers_in_fastapi_and_express_keep_their_total(self):
         self.make("dist-python")

@@ -83,8 +83,7 @@ class Relay:
         (self.folder / "node_modules").mkdir()
         (self.folder / "node_modules/express").symlink_to(f"{NODE_PATH}/express")
         (self.folder / "node_modules/raftd-client").symlink_to(f"{ROOT}/api/javascript")
-        is_node_18 = subprocess.check_output(["node", "--version"]).startswith(b"v18.")
-        return ["node", *(["--experimental-global-webcrypto"] if is_node_18 else []), "relay.mjs"]
+        return ["node", "relay.mjs"]
 
     def ask(self, method: str, path: str) -> Answer:
         with closing(Client(self.port, DEADLINE)) as client:

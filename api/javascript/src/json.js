@@ -1,5 +1,4 @@
-// JSON with exact integers. Node 20 cannot access the text of a number, so large ones pass through `JSON` as marked strings.
-import { makeRandomId } from "./platform.js";
+// JSON with exact integers.
 
 const JSON_TYPES = ["Null", "Boolean", "Number", "BigInt", "String", "Array", "Object"];
 
@@ -8,17 +7,14 @@ const JSON_TYPES = ["Null", "Boolean", "Number", "BigInt", "String", "Array", "O
  * @param {unknown} root
  */
 export function encode(root) {
-  let mark = "";
-  const text = JSON.stringify(checkDefined(root), function (name, value) {
+  return JSON.stringify(checkDefined(root), function (name, value) {
     if (value === undefined && !Array.isArray(this)) return value;
+    if (typeof value === "bigint") return JSON.rawJSON(String(value));
     checkType(ArrayBuffer.isView(this[name]) ? this[name] : value); // A Buffer has `toJSON`.
     if (value === null && this[name] instanceof Date) throw new TypeError("an invalid Date is not a JSON value");
     const isLargeDouble = Number.isInteger(value) && !Number.isSafeInteger(value);
-    if (typeof value !== "bigint" && !isLargeDouble) return value;
-    mark ||= makeRandomId();
-    return mark + (isLargeDouble ? value.toExponential() : value); // In plain digits, a double would be read back as a bigint.
+    return isLargeDouble ? JSON.rawJSON(value.toExponential()) : value; // In plain digits, it would be read back as a bigint.
   });
-  return mark ? text.replace(new RegExp(`"${mark}([^"]+)"`, "g"), "$1") : text;
 }
 
 /**
@@ -26,16 +22,11 @@ export function encode(root) {
  * @param {string} text @param {(digits: string) => bigint} parseInteger @returns {any}
  */
 export function decode(text, parseInteger = BigInt) {
-  if (!/(?:^|[^\w"])\d{16}/.test(text)) return JSON.parse(text);
-  const mark = makeRandomId();
-  let inString = false;
-  const marked = text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
-    if (token === '"') inString = !inString;
-    return !inString && /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token;
+  if (!/(?:^|[^\w".])\d{16}/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value, { source }) => {
+    const isInexact = typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER;
+    return isInexact && /^-?\d+$/.test(source) ? parseInteger(source) : value;
   });
-  return JSON.parse(marked, (_, value) =>
-    typeof value === "string" && value.startsWith(mark) ? parseInteger(value.slice(mark.length)) : value,
-  );
 }
 
 /** @param {unknown} value */

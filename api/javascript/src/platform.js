@@ -8,7 +8,7 @@ export function readEnvironment(name) {
 }
 
 /**
- * Returns a module of Node 20.16 or later, and otherwise undefined. An import would break bundles for browsers.
+ * Returns a module of Node, or undefined on other platforms. An import would break bundles for browsers.
  * @param {string} name @returns {any}
  */
 export function loadNodeModule(name) {
@@ -28,7 +28,7 @@ export async function yieldToEventLoop() {
 
 /** Returns 128 random bits as hex digits. Pages without TLS have no `randomUUID`. */
 export function makeRandomId() {
-  return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return crypto.getRandomValues(new Uint8Array(16)).toHex();
 }
 
 /**

@@ -304,15 +304,7 @@ export class Transport {
   /** @param {string} url @param {string} target @param {RequestInit} init */
   async #send(url, target, init) {
     const send = this.#fetch ?? fetch;
-    try {
-      return await send(url + target, init);
-    } catch (/** @type {any} */ error) {
-      // `fetch` repeats a request after 421, and older versions of Node then lose its body. A GET obtains the response.
-      if (error?.cause?.code !== "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH") throw error;
-      const response = await send(`${url}/v1/whoami`, { ...init, method: "GET", body: undefined }); // Every client's token may use it.
-      if (response.status !== 421) throw error;
-      return response;
-    }
+    return send(url + target, init);
   }
 }
 

@@ -47,7 +47,6 @@ declare module "node:crypto" {
     digest(): Buffer;
     digest(encoding: "hex"): string;
   }
-  const webcrypto: Crypto;
   function createHash(algorithm: string): Hash;
 }
 declare module "node:fs" {

@@ -5,7 +5,7 @@ import shlex
 import subprocess
 
 from harness import DEADLINE
-from support import ENVIRONMENT, JAVASCRIPT, PYTHON, WITHOUT_GLOBAL_CRYPTO, MachineTest
+from support import ENVIRONMENT, JAVASCRIPT, PYTHON, MachineTest
 
 # This wrapper stays the program's parent.
 SHELL = ["sh", "-c", '"$@"; exit', "sh"]
@@ -20,7 +20,7 @@ class ImportTests:
         self.assertIn("probe: imported\n", node.log())
 
     def test_an_ordinary_program_between_pipes_is_unchanged(self) -> None:
-        environment = os.environ | ENVIRONMENT | {"NODE_OPTIONS": WITHOUT_GLOBAL_CRYPTO}
+        environment = os.environ | ENVIRONMENT
         for wrapper in [], SHELL:
             result = subprocess.run([*wrapper, *self.get_command("importer")], input="", env=environment,
                                     capture_output=True, text=True, timeout=DEADLINE, check=False)

@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 from harness import DEADLINE, wait_for
-from support import ENVIRONMENT, JAVASCRIPT, PYTHON, WITHOUT_GLOBAL_CRYPTO, MachineTest, Pipe, edit, script
+from support import ENVIRONMENT, JAVASCRIPT, PYTHON, MachineTest, Pipe, edit, script
 
 INCREMENT = {"op": "increment"}
 ASYNC_PROGRAMS = {
@@ -238,10 +238,6 @@ class JavaScriptTest(ProcessTests, MachineTest):
         installed, installed_hello = self.open_pipe()
         self.assertEqual(installed_hello, hello)
         self.assertEqual(installed.apply(script(["fail", "no"])), pipe.apply(script(["fail", "no"])))
-
-    def test_large_integers_need_no_global_crypto(self) -> None:
-        pipe, _ = self.open_pipe(NODE_OPTIONS=WITHOUT_GLOBAL_CRYPTO)
-        self.assertEqual(pipe.apply({"op": "put", "key": "k", "value": 2**53 + 1})["result"], 2**53 + 1)
 
     def test_a_test_can_import_the_program(self) -> None:
         self.get_path("test").write_text('import "./probe.mjs";\nconsole.log("tested");\n')

@@ -26,7 +26,6 @@ class Language:
 
 PYTHON = Language("python", sys.executable, ".py")
 JAVASCRIPT = Language("javascript", "node", ".mjs")
-WITHOUT_GLOBAL_CRYPTO = "--import=data:text/javascript,delete(globalThis.crypto)"  # As in Node 18, which the image for services has.
 
 
 def script(*steps: list[Any]) -> dict[str, Any]:

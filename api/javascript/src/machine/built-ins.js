@@ -1,12 +1,6 @@
 // Protects the built-in objects that a JSON value leads to. With a client's "__proto__" as `user`, `users[user][field] = value` would
 // otherwise change every object of the process, outside any transaction or snapshot.
-import { webcrypto } from "node:crypto";
 import { explain } from "./refusal.js";
-
-/** Debian 12 has Node 18, which lacks this global. The first large integer would end the program on every node. */
-export function addCryptoGlobal() {
-  globalThis.crypto ??= webcrypto;
-}
 
 export function freezeBuiltIns() {
   /** @type {Set<any>} */

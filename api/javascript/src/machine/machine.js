@@ -1,7 +1,7 @@
 // The classes that a program uses. machine.d.ts documents their methods.
 import { relative } from "node:path";
 import { isatty } from "node:tty";
-import { addCryptoGlobal, freezeBuiltIns } from "./built-ins.js";
+import { freezeBuiltIns } from "./built-ins.js";
 import { discardCallbacks, warnOfPendingWork } from "./callbacks.js";
 import { tryDiagnostic } from "./diagnostics.js";
 import { makeHandlers } from "./handlers.js";
@@ -27,7 +27,6 @@ export class Machine {
     if (Object.keys(unknown).length > 0) throw new TypeError("the options of a machine must be an object with only a version");
     this.#name = checkLabel("name of a machine", name, 64);
     this.#version = version === undefined ? undefined : checkLabel("version of a machine", version, 64);
-    addCryptoGlobal();
   }
 
   /** @param {string} op @param {import("./handlers.js").Handler} handler */
@@ -65,7 +64,6 @@ export class Service {
     this.#name = checkLabel("name of a service", name, 55);
     this.#queryProcess = parseServiceOptions(options).queryProcess;
     for (const op of KEY_COMMANDS) this.#handlers.commands.hints.set(op, "a service has no locks or writable keys");
-    addCryptoGlobal();
   }
 
   /** @param {string} op @param {import("./handlers.js").Handler} handler */

@@ -40,21 +40,6 @@ function listOtherHolders(url) {
 }
 
 export const tests = {
-  async "a limited token notices another cluster, even if fetch loses the 421"({ connect, rig }) {
-    const fetchLikeOldNode = async (url, init) => {
-      // A token that is limited to operations may use only these paths.
-      if (!/^\/v1\/(propose|query|whoami)/.test(new URL(url).pathname)) return new Response("{}", { status: 403 });
-      const response = await fetch(url, init);
-      if (response.status !== 421 || !init.body) return response;
-      throw new TypeError("fetch failed", { cause: { code: "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH" } });
-    };
-    const db = connect({ fetch: fetchLikeOldNode });
-    await db.get("k");
-    await rig("replace_cluster");
-    await rejects(db.get("k"), Rejected, "wrong_cluster");
-    equal(await db.get("k"), undefined);
-  },
-
   async "the locks of JavaScript, Python and raftctl exclude each other"({ db, urls }) {
     const others = listOtherHolders(urls[0]);
     const checkAllExcluded = async () => {
@@ -233,12 +218,9 @@ export const tests = {
     await Promise.all([db.get("k"), db.add("k"), db.mirror("")].map((call) => rejects(call, EvalError)));
     equal(modes, ["no-store", "no-store", "no-store"]);
   },
-};
 
-// Before Node 20.16, the client has no access to the connections.
-if (process.getBuiltinModule) {
   // The server does not read, so most of the request stays in the client's kernel, as it would on a link that is down.
-  tests["an attempt that has timed out is not delivered later"] = async ({ connect }) => {
+  async "an attempt that has timed out is not delivered later"({ connect }) {
     const server = createServer({ pauseOnConnect: true }).listen(0, "127.0.0.1");
     await once(server, "listening");
     try {
@@ -251,9 +233,9 @@ if (process.getBuiltinModule) {
     } finally {
       server.close();
     }
-  };
+  },
 
-  tests["no connection from before a failure is used again"] = async ({ db, rig, requests }) => {
+  async "no connection from before a failure is used again"({ db, rig, requests }) {
     const startHeld = async (key, count) => {
       await rig("fault", { match: key, hold: true, times: null });
       const calls = repeat(count, () => db.get(key));
@@ -269,5 +251,5 @@ if (process.getBuiltinModule) {
     await (await startHeld("afterwards", 6))();
     equal((await requests("after")).slice(1).filter(({ port }) => old.includes(port)), []);
     equal((await requests("busy")).length, 2);
-  };
-}
+  },
+};

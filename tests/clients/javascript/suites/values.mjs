@@ -9,6 +9,7 @@ export const tests = {
       null, false, 0, "", "5", '"quoted"', "Århus \u2028\u2029\r\n\0 😀", [], { a: [{ b: null }] }, 0.1 + 0.2, 1e20, -1e300, 2 ** 53,
       2 ** 53 - 1, 2n ** 53n + 1n, -(10n ** 30n), ["12345678901234567890", '\\"12345678901234567890\\', 2n ** 64n, "$1"],
       JSON.parse('{"__proto__":{"12345678901234567890":1}}'), [2n ** 60n, '"'.repeat(200_000)],
+      ["€", 10n ** 400n, "€", -(2n ** 53n), 1 / 3, 2 ** 60],
     ];
     await repeat(values.length, (i) => db.put(`v/${100 + i}`, values[i]));
     equal(await repeat(values.length, (i) => db.get(`v/${100 + i}`)), values);
