@@ -33,8 +33,11 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 FUZZ_SECONDS ?= 60
 
-# The language is C23. The image and the packages are built with Debian's compilers, and those of Debian 12 know it only as C2x.
-STANDARD := -std=$(shell $(CC) -std=c23 -E -x c /dev/null >/dev/null 2>&1 && echo c23 || echo c2x)
+COMPILER_VERSION := $(shell $(CC) -dumpversion 2>/dev/null)
+OLDEST_VERSION := $(if $(findstring clang,$(CC)),22,16)
+IS_SUPPORTED := $(shell [ '$(firstword $(subst ., ,$(COMPILER_VERSION)))' -ge $(OLDEST_VERSION) ] 2>/dev/null && echo yes)
+
+STANDARD := -std=c23
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion
 ifneq ($(WERROR),)
 WARNINGS += -Werror
@@ -57,7 +60,7 @@ CFLAGS ?= -g1
 ifeq ($(SANITIZE),)
 # Everything is compiled once, for the programs (PIE) and for the libraries (server/make/libraries.mk).
 HARDENING := -fPIC -fvisibility=hidden -fstack-protector-strong -fstack-clash-protection
-TARGET := $(shell $(CC) -dumpmachine)
+TARGET := $(shell $(CC) -dumpmachine 2>/dev/null)
 HARDENING += $(if $(filter x86_64-%,$(TARGET)),-fcf-protection) $(if $(filter aarch64-%,$(TARGET)),-mbranch-protection=standard)
 HARDENING += $(if $(filter-out -O0,$(OPTIMIZE)),-D_FORTIFY_SOURCE=2)
 # A user may link the static libraries with Debian 12's linker. It turns a newer assembler's relaxable push into a call, without an error.
@@ -80,10 +83,10 @@ UNOPTIMIZED = $(strip $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/%
     $(filter-out $(RANDOMIZED),$(filter tests/unit/% tests/raft/% tests/fuzz/%,$<))))
 ALL_CFLAGS := $(STANDARD) -D_GNU_SOURCE -DRAFTD_VERSION='"$(VERSION)"' '-ffile-prefix-map=$(CURDIR)=.' -I. $(WARNINGS) $(OPTIMIZE) $(HARDENING) $(RELOCATIONS) $(SANITIZE_FLAGS) -pthread $(CFLAGS)
 ALL_LDFLAGS := $(HARDENED_LINK) $(SANITIZE_FLAGS) $(SANITIZE_LINK) -pthread $(LDFLAGS)
-LIBS := -lmicrohttpd -lnghttp2 -lcurl -lgnutls -lleveldb -lcjson
+LIBS := -lmicrohttpd -lnghttp2 -lcurl -lgnutls -lleveldb -lcjson -lisal
 # Only the program reads etcd's options and hashes passwords, so libraftd does without these.
 ASETCD_LIBS := -lyaml -lcrypt
-CTL_LIBS := -lcurl -lcjson -lgnutls
+CTL_LIBS := -lcurl -lcjson -lgnutls -lisal
 
 # Prints one short line for each step; V=1 shows the commands.
 say = $(if $(V),,@printf '  %-7s %s\n' $(1) '$(if $(filter compile,$(1)),$<,$@)'; )
@@ -93,8 +96,8 @@ say = $(if $(V),,@printf '  %-7s %s\n' $(1) '$(if $(filter compile,$(1)),$<,$@)'
 # Everything is recompiled when the compiler, a flag or the version changes: $(BUILD)/flags records them, and is rewritten only then.
 # The path of the tree is not recorded, so that a copy, such as that of a mutant, can reuse the copied objects. Nor is -Werror, which does not
 # change the objects: to see all warnings, use it from a clean build.
-FLAGS := $(CC) $(shell $(CC) -dumpversion) $(subst $(CURDIR),.,$(filter-out -Werror,$(ALL_CFLAGS)))
-ifneq ($(if $(DRY_RUN),,$(filter-out clean help format check-format uninstall coverage new-machine,$(or $(MAKECMDGOALS),all))),)
+FLAGS := $(CC) $(COMPILER_VERSION) $(subst $(CURDIR),.,$(filter-out -Werror,$(ALL_CFLAGS)))
+ifneq ($(and $(IS_SUPPORTED),$(if $(DRY_RUN),,$(filter-out clean help format check-format uninstall coverage new-machine,$(or $(MAKECMDGOALS),all)))),)
 ifneq ($(file <$(BUILD)/flags),$(FLAGS))
 $(shell mkdir -p $(BUILD))
 $(file >$(BUILD)/flags,$(FLAGS))
@@ -112,3 +115,17 @@ FOREIGN := $(if $(CROSS_COMPILE),$(if $(filter aarch64-%,$(CROSS_COMPILE)),arm64
 $(SETUP)-test: | $(SETUP)-build
 # Every compilation depends on this file.
 $(BUILD)/flags: | $(SETUP)-build ;
+
+# An older compiler stops the targets that compile, before they install anything. The others, such as `image` and `site`, need none.
+ifeq ($(IS_SUPPORTED),)
+define COMPILER_ADVICE
+raftd needs GCC 16 or clang 22, but $(CC) is $(if $(COMPILER_VERSION),version $(COMPILER_VERSION),not installed).
+If you have GCC 16, put it first in PATH, or name it: make CC=gcc-16
+Otherwise install micromamba, and fetch it from conda-forge: export PATH="$$(.ci/toolchain gcc):$$PATH"
+`docker compose up` needs no compiler. More is in docs/install.md: "Get GCC 16"
+endef
+.PHONY: unsupported-compiler
+unsupported-compiler:
+	$(error $(COMPILER_ADVICE))
+$(SETUP)-build deb: | unsupported-compiler
+endif

@@ -74,7 +74,7 @@ OBJCOPY ?= objcopy
 $(foreach l,$(LIBRARIES),$(eval $(call library,$(l))))
 
 # Written only when it is another one.
-ifneq ($(if $(DRY_RUN),,$(filter install,$(MAKECMDGOALS))),)
+ifneq ($(and $(IS_SUPPORTED),$(if $(DRY_RUN),,$(filter install,$(MAKECMDGOALS)))),)
 ifneq ($(file <$(BUILD)/place),$(PREFIX))
 $(shell mkdir -p $(BUILD))
 $(file >$(BUILD)/place,$(PREFIX))

@@ -11,11 +11,11 @@ unit-vector: $(vector_test)
 	@tests/run-units $^
 
 # Linked statically from the few sources that it needs, so that no library for arm64 has to be installed.
-neon_sources := $(vector_test_sources) server/base/memory.c storage/crc32c.c \
+neon_sources := $(vector_test_sources) server/base/memory.c \
     $(filter-out %/equal.c %/reason.c,$(json_sources))
 build/neon/vector_test: $(neon_sources) $(wildcard server/json/*.h) | $(SETUP)-neon
 	@mkdir -p $(@D)
-	$(call say,link)aarch64-linux-gnu-gcc -std=c2x -D_GNU_SOURCE -I. $(WARNINGS) -O2 -static -pthread -o $@ $(neon_sources)
+	$(call say,link)clang-22 --target=aarch64-linux-gnu $(STANDARD) -D_GNU_SOURCE -I. $(WARNINGS) -O2 -static -pthread -o $@ $(neon_sources)
 ##@ Test other platforms
 neon: build/neon/vector_test ## test the vector code for arm64 in an emulator
 	@EMULATOR=qemu-aarch64 tests/run-units $^
