@@ -101,8 +101,6 @@ uninstall: uninstall-libraries ## remove what install installed
 
 # The package has its own build directory, so that it leaves other builds unchanged.
 DEB_BUILD ?= build/deb
-# Debian's own tools build the package and the tarball. The tarball includes the compiler's libstdc++, and names its Debian package.
-deb tarball: export PATH := /usr/bin:$(PATH)
 deb: ## build a Debian package, build/raftd_VERSION_ARCHITECTURE.deb
 	@.ci/setup $(or $(FOREIGN),deb)
 	rm -rf build/deb/root
@@ -114,7 +112,7 @@ $(BUILD)/claim-directory: $(BUILD)/server/package/image/claim_directory.o
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^
 
 .PHONY: image
-image: ## build the container image raftd; DEBIAN=trixie; PLATFORMS='linux/amd64 linux/arm64' for each of these
+image: ## build the container image raftd; PLATFORMS='linux/amd64 linux/arm64' for each of these
 	server/package/image.sh $(VERSION) $(PLATFORMS)
 
 # The files of a release (.github/workflows/release.yml).

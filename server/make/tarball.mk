@@ -5,9 +5,12 @@ BUNDLED := lib/raftd/bundled
 # Unlike DT_RUNPATH, DT_RPATH also holds for the libraries' own dependencies.
 RPATH := -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/../$(BUNDLED)'
 LIBRARY_RPATH := -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/../bundled'
+# The compiler may have libraries of its own. The tarball takes Debian's, since it names their packages and sources.
+MULTIARCH = $(shell dpkg-architecture $(CROSS_COMPILE:%-=-t %) -q DEB_HOST_MULTIARCH 2>/dev/null)
+STATIC_LIBSTDCXX = /usr/lib/gcc/$(MULTIARCH)/12/libstdc++.a
 # Debian's shared LevelDB needs GCC 12's libstdc++, which needs glibc 2.36. The static copy stays hidden from a state machine in C++.
 RANDOM_OBJECT := $(BUILD)/server/package/tarball/arc4random.o
-portable_libs = $(patsubst -lleveldb,-l:libleveldb.a -l:libstdc++.a -l:libsnappy.so.1 $(RANDOM_OBJECT),$(1)) -Wl,--exclude-libs,ALL
+portable_libs = $(patsubst -lleveldb,-l:libleveldb.a $(STATIC_LIBSTDCXX) -l:libsnappy.so.1 $(RANDOM_OBJECT),$(1)) -Wl,--exclude-libs,ALL
 
 # Debian's shared libcrypt needs glibc 2.36, too. It is under the LGPL, so its static library becomes a shared one again.
 # It has Debian's name and its current symbol versions, so that a state machine that is linked with Debian's can use it.
@@ -48,6 +51,6 @@ tarball: deb ## build the tarball, build/raftd_VERSION_ARCHITECTURE.tar.gz; its 
 	mkdir build/tarball && mv build/deb/root/usr $(TARBALL_ROOT)
 	@$(if $(IS_DEBIAN_12),.ci/setup $(or $(FOREIGN),tarball))
 	$(if $(IS_DEBIAN_12),$(MAKE) --no-print-directory BUILD=$(DEB_BUILD) SANITIZE= portable-files)
-	@$(if $(IS_DEBIAN_12),CC='$(CC)' CROSS_COMPILE=$(CROSS_COMPILE) server/package/tarball/bundle.sh $(TARBALL_ROOT) $(DEB_BUILD)/portable,\
+	@$(if $(IS_DEBIAN_12),MULTIARCH=$(MULTIARCH) CROSS_COMPILE=$(CROSS_COMPILE) server/package/tarball/bundle.sh $(TARBALL_ROOT) $(DEB_BUILD)/portable,\
 	    echo "This tarball has no libraries and no install.sh, and needs the Debian package's dependencies. The portable one is built on Debian 12.")
 	tar -czf build/$(DIST_NAME).tar.gz -C build/tarball --sort=name --owner=0 --group=0 --mtime=@$(SOURCE_DATE_EPOCH) $(DIST_NAME)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # bundle.sh ROOT PORTABLE: turns ROOT, the Debian package's /usr, into the portable tarball. PORTABLE has the files that
-# server/make/tarball.mk has linked for it. CC and CROSS_COMPILE have the same meaning as for make.
+# server/make/tarball.mk has linked for it. MULTIARCH and CROSS_COMPILE have the same meaning as for make.
 set -euo pipefail
 export LC_ALL=C
 umask 022
@@ -9,11 +9,11 @@ portable=$2
 here=$(dirname "$(realpath "$0")")
 tools=${CROSS_COMPILE:-}
 licences=$root/share/doc/raftd/licences
-system_folders=/usr/lib/$($CC -print-multiarch):/usr/lib64 # Of Debian and Ubuntu, and of RHEL.
+system_folders=/usr/lib/$MULTIARCH:/usr/lib64 # Of Debian and Ubuntu, and of RHEL.
 
 # Prints the real path of one of the system's libraries.
 find_library() {
-    realpath -e "$($CC -print-file-name="$1")"
+    realpath -e "/usr/lib/$MULTIARCH/$1"
 }
 
 # record_origin NAME LIBRARY: adds a row for NAME to the list, and copies the licence of the package that has the system's LIBRARY.
@@ -73,7 +73,7 @@ mapfile -t linked < <(find "$portable" -type f -printf "$root/%P\n")
 mkdir "$licences"
 record_origin libcrypt.so.1 libcrypt.a
 record_origin libleveldb.a libleveldb.a
-record_origin libstdc++.a libstdc++.a
+record_origin libstdc++.a "../gcc/$MULTIARCH/12/libstdc++.a"
 for file in "${linked[@]}" "$root"/lib/raftd/machines/*.so; do
     bundle_dependencies "$file"
 done

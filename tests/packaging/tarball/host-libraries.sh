@@ -7,7 +7,7 @@ here=$(dirname "$(realpath "$0")")
 if [ "$1" != --inside ]; then
     image=$(docker build -q - <<'END'
 FROM debian:trixie-slim
-RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev pkgconf python3 libssl-dev libpq-dev libcurl4-openssl-dev \
+RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev pkgconf python3 libssl-dev libpq-dev libisal2 libcurl4-openssl-dev \
     libcurl3t64-gnutls libmicrohttpd12t64 libleveldb1d libcjson1 libyaml-0-2
 END
     )
