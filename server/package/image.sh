@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the container image: server/package/image.sh VERSION [PLATFORM...]. Without a platform it builds the engine's own. That image is called
 # raftd, raftd:0.6 and raftd:0.6.0. The image of each platform that you name is called raftd:VERSION-ARCHITECTURE. For another architecture the
-# engine needs its emulator (Debian: qemu-user-static). DEBIAN=trixie takes another release than the Dockerfile does.
+# engine needs its emulator (Debian: qemu-user-static). DEBIAN=trixie takes the SQLite of Debian 13.
 set -eu
 version=$1
 shift
