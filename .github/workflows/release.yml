@@ -16,12 +16,12 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
-    container: debian:bookworm
+    container: debian:bookworm # The tarball takes its libraries, which run with glibc 2.34.
     timeout-minutes: 30
     steps:
       - name: Install git and make
         run: |
-          apt-get -q update && apt-get -q -y install --no-install-recommends git ca-certificates make gcc
+          apt-get -q update && apt-get -q -y install --no-install-recommends git ca-certificates make
           apt-get -q -y upgrade # The tarball takes its libraries from this container, whose image may be weeks old.
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
@@ -29,6 +29,15 @@ jobs:
           persist-credentials: false
       - name: Compare the tag with VERSION
         run: test "$GITHUB_REF_NAME" = "v$(cat VERSION)"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+          generate-run-shell: false
+      - name: Fetch GCC and Node.js
+        run: |
+          .ci/toolchain gcc >>"$GITHUB_PATH"
+          .ci/toolchain node >>"$GITHUB_PATH"
       - run: make dist
       - run: make dist-clients
         if: runner.arch == 'X64' # They are the same for all architectures.

@@ -22,7 +22,7 @@ jobs:
     steps:
       - name: Install git and make
         run: |
-          apt-get -q update && apt-get -q -y install --no-install-recommends git ca-certificates make gcc
+          apt-get -q update && apt-get -q -y install --no-install-recommends git ca-certificates make
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
