@@ -91,6 +91,10 @@ check "a node starts with SIGTERM blocked"
 start_container raftd --listen 0.0.0.0:9001 --advertise http://localhost:9001 --insecure --machine sqlite
 until_true 30 "the health check finds another port" is_healthy
 succeeds "the image has SQLite" docker exec "$name" raftctl --endpoints http://localhost:9001 query '{"sql":"SELECT 1"}'
+# With another version, the volumes of a killed cluster of the previous image would not open.
+sqlite=3.40.1
+[ "${DEBIAN:-}" != trixie ] || sqlite=3.46.1
+succeeds "its version is $sqlite" grep -qF $sqlite <<<"$(docker exec "$name" raftctl --endpoints http://localhost:9001 query '{"sql":"SELECT sqlite_version()"}')"
 
 echo "admin first" >"$secret/tokens"
 chmod -R a+rX "$secret"
