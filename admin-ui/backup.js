@@ -14,7 +14,8 @@ export function describeBackup(nodes) {
     const statuses = nodes.map(({ status }) => status).filter((status) => status?.backup);
     const [newest] = statuses.sort((a, b) => b.backup.time - a.backup.time);
     if (!newest && findHelm(nodes)) {
-        return { text: "not known", title: "The nodes do not see the chart's backups: docs/kubernetes.md#back-up." };
+        const title = "The nodes do not see the chart's backups: docs/kubernetes.md#back-up-to-a-volume-or-s3.";
+        return { text: "not known", title };
     }
     if (!newest && hasBundle(nodes)) {
         const change = `set RAFTD_BACKUP_DIR in the file options, ${inSecretsFolder}`;

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define MANUAL "(docs/upgrade.md: \"Move from a Machine\")"
+#define MANUAL "(docs/machine-interface.md: \"Move from a Machine\")"
 
 static struct service_name_text describe_machine(const char *name) {
     struct service_name_text description;

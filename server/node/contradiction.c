@@ -35,7 +35,7 @@ static void begin_contradiction(struct node *node, struct raft_entry_id id) {
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "raft",
                       "the leader lacks entry %" PRIu64 ", which this node has committed: were older copies of data "
                       "directories put back? This node keeps its data, and serves only backups "
-                      "(docs/troubleshooting.md: \"Older copies were put back\")",
+                      "(docs/rare-failures.md: \"Older copies were put back\")",
                       id.index);
 }
 

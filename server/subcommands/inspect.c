@@ -109,7 +109,7 @@ static void print_text(const char *data_dir, const struct inspect_report *report
         printf("%s is sound\n", data_dir);
     } else {
         printf("%s is sound, but contradicted: a leader lacks its committed entry %" PRIu64
-               " (docs/troubleshooting.md: \"Older copies were put back\")\n",
+               " (docs/rare-failures.md: \"Older copies were put back\")\n",
                data_dir, report->contradicted_at);
     }
     printf("node           %s, incarnation %s\n", members_label(&report->members, state->identity.node_id).text,

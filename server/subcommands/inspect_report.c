@@ -127,7 +127,7 @@ static bool check_checkpoint(struct storage *storage, const char *data_dir, stru
     if (is_alone && checkpoint.replay_floor > saved) {
         return fail(&report->why,
                     "a start needs a checkpoint that covers index %" PRIu64
-                    ": %.350s (docs/upgrade.md: \"If a node stays suspended\")",
+                    ": %.350s (docs/machine-interface.md: \"If a node stays suspended\")",
                     checkpoint.replay_floor, cause.text);
     }
     return true;

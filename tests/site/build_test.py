@@ -15,18 +15,6 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SITE = pathlib.Path(os.environ.get("SITE", ROOT / "build/site"))
 STRUCTURE = "h[1-6]|ul|ol|li|pre|table|tr|td|th|blockquote|code|em|strong|a"
 
-# The sections that releases had in docs/clients.md, and their present places.
-MOVED_SECTIONS = {
-    "asyncio": "python.html#asyncio",
-    "in-a-browser": "javascript.html#in-a-browser",
-    "in-go": "go.html",
-    "keys-in-go": "go.html#read-and-write",
-    "errors-in-go": "go.html#handle-errors",
-    "changes-in-go": "go.html#follow-changes",
-    "locks-in-go": "go.html#hold-a-lock",
-    "install": "python.html",
-}
-
 INDEX = """# Index
 
 [Part of a page](last.md#part), and [the start](start.md).
@@ -104,11 +92,6 @@ class SiteTest(unittest.TestCase):
             with self.subTest(page=source):
                 page = source.relative_to(ROOT).with_suffix(".html")
                 self.assert_renders_as_on_github(source, SITE / str(page).replace("README", "index"))
-
-    def test_a_link_to_its_new_place_follows_the_anchor_of_a_moved_section(self) -> None:
-        article = read_article(SITE / "docs/clients.html")
-        for anchor, target in MOVED_SECTIONS.items():
-            self.assertEqual([target], re.findall(rf'<a id="{anchor}">.*?<a href="(.*?)"', article, re.DOTALL), anchor)
 
     def test_small_manual(self):
         done = self.build({

@@ -8,9 +8,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define FAILURE_DOCS      "docs/troubleshooting.md, \"When your state machine fails\""
+#define FAILURE_DOCS      "docs/machine-interface.md, \"Crashes and halts\""
 #define CHANGE_DOCS       "docs/upgrade.md, \"Change your state machine\""
-#define CHOICE_DOCS       "docs/upgrade.md, \"If a node chose between two states\""
+#define CHOICE_DOCS       "docs/machine-interface.md, \"If a node chose between two states\""
 #define DIVERGENCE_ADVICE "check that your own state machine is deterministic, and that each change has a new version"
 #define COPIES_ADVICE     "if older copies of data directories were put back, writes may be lost, so verify the data"
 #define MEMORY_ADVICE     "if it happens again, test the node's memory (memtest86+)"
@@ -255,7 +255,7 @@ static void check_suspension(const struct checkup *checkup, const struct checkup
         }
         checkup_add_text(found,
                          "%s has crashed before the change, start it with its former version, which its log names; "
-                         "see docs/upgrade.md: \"If a node stays suspended\"",
+                         "see docs/machine-interface.md: \"If a node stays suspended\"",
                          voters.here < voters.all ? "if one" : "if a voter");
     }
 }

@@ -459,7 +459,7 @@ static void report_contradiction(const struct checkup *checkup, const struct che
                             : checkup_format_command(SERVICE_TEMPLATE, "raftctl --endpoints %s snapshot save FILE",
                                                      checkup_client_url(node)));
     checkup_remark(found, "save that of the other nodes, too");
-    checkup_add_text(found, "then choose a state: docs/troubleshooting.md, \"Older copies were put back\"");
+    checkup_add_text(found, "then choose a state: docs/rare-failures.md, \"Older copies were put back\"");
 }
 
 /* Reports a member that is behind, and has made no progress in CHECKUP_APART_MS. Entries that were appended in that time do

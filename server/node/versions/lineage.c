@@ -271,13 +271,13 @@ bool lineage_start(struct node *node, struct storage_message *out_message) {
     if (floor > checkpoint_saved_index(node) && is_alone) {
         return fail(out_message,
                     "other code of the state machine applied the log up to index %" PRIu64 ", and no checkpoint of that "
-                    "state can be loaded (docs/upgrade.md: \"If a node stays suspended\")",
+                    "state can be loaded (docs/machine-interface.md: \"If a node stays suspended\")",
                     floor);
     }
     if (needs_replay && has_changed(node) && is_alone) {
         return fail(out_message,
                     "the log was applied by version %s of the state machine, and version %s might change the data: start "
-                    "and stop this node once with the former (docs/upgrade.md: \"If a node stays suspended\")",
+                    "and stop this node once with the former (docs/machine-interface.md: \"If a node stays suspended\")",
                     lineage->record.version, lineage->version);
     }
     if (needs_replay && has_version(node) && node->options.lineage.version[0] == '\0') {
@@ -518,7 +518,7 @@ static void report_replaced_results(struct node *node) {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
                           "leads without the state of the former leader, which ran another version: acknowledged writes "
                           "from index %" PRIu64
-                          " on may have changed (docs/upgrade.md: \"If a node chose between two states\")",
+                          " on may have changed (docs/machine-interface.md: \"If a node chose between two states\")",
                           lineage->replaced_at);
     }
 }

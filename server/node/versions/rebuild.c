@@ -35,7 +35,7 @@ static void halt_node(struct node *node, raft_index index) {
     if (index == 0) {
         diagnostics_write(
             node->io.diagnostics, DIAGNOSTICS_ERROR, "machine",
-            "%s cannot load its state, so this node halts: %s (docs/troubleshooting.md: \"When your state machine fails\")",
+            "%s cannot load its state, so this node halts: %s (docs/machine-interface.md: \"Crashes and halts\")",
             node->options.machine->name, failures->error);
     } else {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "machine",

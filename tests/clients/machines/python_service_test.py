@@ -16,7 +16,7 @@ from unittest.mock import patch
 from raftd.machine import Refused, State, _cache, _service_protocol, _watchdog
 from service_case import RUN, ServiceTest, throw
 
-MIGRATE = 'see docs/own-state-machine.md: "Migrate in batches"$'
+MIGRATE = 'see docs/service-production.md: "Migrate in batches"$'
 
 
 class PythonOutcomeTest(ServiceTest):

@@ -8,7 +8,7 @@ from harness import Node, wait_for
 from replays import commit, run_replay
 from support import PYTHON, MachineTest
 
-CURE = r'.*\(docs/upgrade.md: "Move from a Machine"\)'
+CURE = r'.*\(docs/machine-interface.md: "Move from a Machine"\)'
 
 
 class MixTests:

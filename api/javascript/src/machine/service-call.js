@@ -15,7 +15,7 @@ import { describeUnreturnable, encodeStrictly } from "./values.js";
  * @property {number | undefined} dueMs The time of a timer that the command has scheduled.
  */
 
-export const MIGRATION_HINT = 'see docs/own-state-machine.md: "Migrate in batches"';
+export const MIGRATION_HINT = 'see docs/service-production.md: "Migrate in batches"';
 const ARGUMENT_HINT = "; a default in the handler makes it optional";
 const FIELDS_MAX = 8;
 const MIB = 1024 * 1024;

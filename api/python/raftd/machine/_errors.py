@@ -14,7 +14,7 @@ TRACEBACKS_PER_INTERVAL = 10
 MAX_TRACEBACK_CHARACTERS = 4096
 MAX_REFUSAL_BYTES = 1000
 UNPRINTABLE = re.compile("[\0-\x1f\x7f-\x9f\ud800-\udfff]")
-MIGRATION_HINT = 'see docs/own-state-machine.md: "Migrate in batches"'
+MIGRATION_HINT = 'see docs/service-production.md: "Migrate in batches"'
 # Encloses a diagnostic, which must neither stop the program nor change an outcome. It may meet a closed log, or an exception's own code.
 DIAGNOSTIC = suppress(Exception, SystemExit)
 

@@ -5,4 +5,4 @@ services:
     image: >-
       ${RUN_IN_THE_CLONE:?start this folder from the top of a clone of raftd, with `server/package/deploy.sh FOLDER`.
       If you have data of the example of 0.6.0, first run `sed -i.bak 's/Service/Machine/; /^def waiting/,/^@/d' jobs.py` here.
-      See Move from a Machine in docs/upgrade.md}
+      See Move from a Machine in docs/machine-interface.md}

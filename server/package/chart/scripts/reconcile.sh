@@ -243,7 +243,7 @@ fail_if_all_are_empty() {
         [ "$(jq .cluster_id <<<"$status")" = null ] || return 0
     done
     fail "This cluster has existed before, but all its volumes are empty, so the pods wait. Restore it, or create an empty one with
-restore.from=nothing (docs/kubernetes.md#restore)."
+restore.from=nothing (docs/kubernetes.md#restore-after-the-loss-of-quorum)."
 }
 
 describe_interrupted_restore() {

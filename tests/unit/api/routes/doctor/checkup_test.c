@@ -862,7 +862,7 @@ START_TEST(nodes_halted_at_one_entry_share_a_finding) {
     ck_assert_str_eq(finding->evidence, "node 1: KeyError: 'Käse'");
     says(finding->command, "fix the state machine, and restart the nodes");
     says(finding->command, "-d from=31 ");
-    says(finding->command, "to discard it instead, see docs/troubleshooting.md");
+    says(finding->command, "to discard it instead, see docs/machine-interface.md");
 
     take_members(1, HALTED);
     judge();
