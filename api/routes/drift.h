@@ -1,7 +1,7 @@
 /* Detects configuration drift: the members that a change of the tokens, or a new bundle, has missed. The doctor and the
  * metrics share these rules. The functions are pure.
  *
- * A member that has not reported its settings is no evidence of anything. It may be down, or older than 1.2.0. */
+ * A member that has not reported its settings is no evidence of anything. It may be down. */
 #ifndef RAFTD_API_DRIFT_H
 #define RAFTD_API_DRIFT_H
 

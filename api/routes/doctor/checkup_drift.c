@@ -2,7 +2,7 @@
  *
  * Without bundles, different token files can be intended, so they are only a hint. With bundles they cannot, and the hint
  * becomes a warning once the change has had time to reach all machines. Another bundle with the same tokens stays a hint:
- * the advice of 1.1.0 left clusters in that state, and a warning would change their doctor's exit code. */
+ * that member accepts no revoked token, so a script that checks the doctor's exit code has no reason to fail. */
 #include "api/routes/doctor/checkup.h"
 
 #include "server/base/shell_word.h"

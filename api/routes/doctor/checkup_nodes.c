@@ -202,7 +202,7 @@ static void check_files(const struct checkup *checkup, const struct checkup_node
     if (node->files_deleted) {
         struct checkup_finding *found = checkup_add(findings, &finding_files_deleted, node->id);
         checkup_say(found->problem, "node %s has lost files that it needs to start: do NOT restart it", node->label.text);
-        checkup_say(found->evidence, "%s in its data directory %s", node->lost_file[0] != '\0' ? node->lost_file : "a file",
+        checkup_say(found->evidence, "%s in its data directory %s", node->lost_file,
                     storage_describe_loss(node->lost_file));
         checkup_advise_step(checkup, found, "take a backup now", checkup_command(checkup, found, SERVICE_BACK_UP));
         advise_after_backup(checkup, node, found);
@@ -219,8 +219,6 @@ static void check_disk_space(const struct checkup *checkup, const struct checkup
                              struct checkup_findings *findings) {
     uint64_t wanted = node->storage_bytes > CHECKUP_FREE_BYTES ? node->storage_bytes : (uint64_t)CHECKUP_FREE_BYTES;
     const uint64_t mib = 1024 * 1024;
-    /* Before version 0.8.0, a node reports a deleted directory as full. */
-    const bool may_be_gone = node->files_deleted && strchr(node->lost_file, '/') == NULL;
     if (node->lacks_inodes) {
         struct checkup_finding *found = checkup_add(findings, &finding_disk_full, node->id);
         checkup_say(found->problem, "the disk of node %s has run out of inodes", node->label.text);
@@ -228,7 +226,7 @@ static void check_disk_space(const struct checkup *checkup, const struct checkup
                     node->free_bytes / mib, INODES_KEPT + INODES_RESERVE + (2 * INODES_SLACK));
         checkup_advise_there(checkup, found, SERVICE_SHOW_INODES);
         checkup_remark(found, "delete files of other programs, but nothing in the data directory");
-    } else if (node->full && !may_be_gone) {
+    } else if (node->full) {
         struct checkup_finding *found = checkup_add(findings, &finding_disk_full, node->id);
         checkup_say(found->problem, "the disk of node %s has no space for commands", node->label.text);
         /* This much is enough for a disk of any size, with or without the ballast. */

@@ -93,11 +93,8 @@ static void check_sources(const struct checkup *checkup, struct checkup_findings
             continue;
         }
         text_append(list, sizeof list, "%snode %s: %s", first != NULL ? "; " : "", node->label.text, node->sources);
-        if (node->query_sources[0] != '\0') {
-            text_append(list, sizeof list, ", and %s for queries", node->query_sources);
-        }
         first = first != NULL ? first : node->sources;
-        is_mixed |= strcmp(node->sources, first) != 0 || node->query_sources[0] != '\0';
+        is_mixed |= strcmp(node->sources, first) != 0;
     }
     if (is_mixed) {
         struct checkup_finding *found = checkup_add(findings, &finding_mixed_sources, 0);

@@ -62,15 +62,11 @@ START_TEST(what_is_strange_is_left_out) {
 END_TEST
 
 START_TEST(each_trouble_is_named) {
-    static const char *const cases[][2] = {{"\"divergence_alarm\":true", "states differ"},
-                                           {"\"halted\":true,\"rebuilding\":true", "halted"},
-                                           {"\"rebuilding\":true", "rebuilding its state"},
-                                           {"\"disk\":{\"full\":true}", "disk full"},
-                                           {"\"disk\":{\"stalled\":true}", "disk stalled"},
-                                           {"\"state\":{\"full\":true}", "quota reached"},
-                                           {"\"state\":{\"nearly_full\":true}", "near its quota"},
-                                           {"", "older raftd"},
-                                           {"\"level\":{\"known\":1,\"upgrade_adds\":\"locks\"}", "upgrade adds locks;"}};
+    static const char *const cases[][2] = {
+        {"\"divergence_alarm\":true", "states differ"},         {"\"halted\":true,\"rebuilding\":true", "halted"},
+        {"\"rebuilding\":true", "rebuilding its state"},        {"\"disk\":{\"full\":true}", "disk full"},
+        {"\"disk\":{\"stalled\":true}", "disk stalled"},        {"\"state\":{\"full\":true}", "quota reached"},
+        {"\"state\":{\"nearly_full\":true}", "near its quota"}, {"", "older raftd (holds up new features)"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char text[1024];
         snprintf(text, sizeof text,

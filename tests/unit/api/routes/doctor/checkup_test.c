@@ -429,12 +429,10 @@ END_TEST
 START_TEST(who_is_in_the_way_of_the_next_level_is_named) {
     given_a_healthy_cluster();
     checkup->nodes[0].level = checkup->nodes[2].level = 1;
-    says(found("level_too_low", CHECKUP_WARNING, 2)->command, "install the newest raftd on node 2");
-    strcpy(checkup->nodes[0].upgrade_adds, "faster batches");
-    says(found("level_too_low", CHECKUP_WARNING, 2)->problem, "the upgrade cannot be finished");
+    const struct checkup_finding *finding = found("level_too_low", CHECKUP_WARNING, 2);
+    says(finding->problem, "holds up the new features");
+    ck_assert_str_eq(finding->command, "install the newest raftd on node 2");
     checkup->nodes[1].level = 1;
-    says(found("upgrade_unfinished", CHECKUP_HINT, 0)->problem, "that adds faster batches");
-    checkup->nodes[0].upgrade_adds[0] = '\0'; /* It is finished, or has nothing for this machine. */
     nothing_is_found();
     end();
 }
@@ -615,7 +613,7 @@ START_TEST(who_refuses_a_token_or_a_certificate_is_not_dead) {
     not_answered(3, "SSL peer certificate or SSH remote key was not OK", PEERS_NOT_TRUSTED);
     is_refusal("node 3 runs, but its certificate is rejected by node 1", "--tls-key of node 3");
     given_a_healthy_cluster(); /* The other way round: the asked node takes what node 2 does not. */
-    take_reach(1, "{\"id\":2,\"reach\":[{\"id\":3,\"reachable\":false,\"why\":\"answers 401\"}]}");
+    take_reach(1, "{\"id\":2,\"reach\":[{\"id\":3,\"reachable\":false,\"why\":\"answers 401\",\"failure\":5}]}");
     is_refusal("node 3 runs, but rejects the token of node 2", "the same --token-file");
     end();
 }
@@ -1246,7 +1244,7 @@ START_TEST(a_status_is_read) {
 }
 END_TEST
 
-START_TEST(of_an_older_node_what_it_does_not_say_is_no_evidence) {
+START_TEST(fact_that_a_status_lacks_is_no_evidence) {
     given_a_healthy_cluster();
     const struct checkup_clock clock = {.sent_us = 1, .got_us = 2};
     take_status(1, 0, "{\"id\":2,\"version\":\"1.0.0\"}", &clock, true);
@@ -1843,7 +1841,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, too_many_findings_are_cut_off);
     tcase_add_test(tcase, flags_are_named_as_beside_etcds_options);
     tcase_add_test(tcase, a_status_is_read);
-    tcase_add_test(tcase, of_an_older_node_what_it_does_not_say_is_no_evidence);
+    tcase_add_test(tcase, fact_that_a_status_lacks_is_no_evidence);
     tcase_add_test(tcase, only_from_the_leader_is_it_known_who_follows);
     tcase_add_test(tcase, whom_a_node_reaches_is_read_and_strangers_are_passed_over);
 }
