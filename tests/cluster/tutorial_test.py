@@ -210,7 +210,7 @@ class TutorialTest(LoggedTest):
         shutil.copy(Path(ROOT, JOBS), program)
         self.assertIn("Move from a Machine", self.start_cluster("jobs.py"))
         self.stop_cluster()
-        self.run_shell(find_blocks("sh", "[0.7.0] - 2026-12-31", "CHANGELOG.md")[0])
+        self.run_shell(manual.find_block(manual.page("CHANGELOG.md"), "jobs.py"))
         self.assertEqual(program.read_bytes(), released.stdout, "after a crash, only the same source opens the data")
         self.start_cluster("jobs.py")
         self.assertEqual(self.post("query", op="show")["result"], jobs)

@@ -135,7 +135,7 @@ class BrowserTest(unittest.TestCase):
     def test_search_ranks_the_changelog_low(self):
         self.open_search()
         self.search("upgrading", "upgrade.html")
-        self.assertNotIn("CHANGELOG.html", self.browser.run(RESULTS)[:3])  # It has a heading "Upgrading" for each release.
+        self.assertNotIn("CHANGELOG.html", self.browser.run(RESULTS)[:3])  # It has a heading "Upgrading", too.
 
     def test_result_leads_to_its_page(self):
         self.open_search()
