@@ -103,38 +103,16 @@ check_backups_volume() { # SERVICE: exits unless a container of it starts, and c
         fail "$1 cannot write to the volume backups, so no node was stopped: $output"
 }
 
-# Stands in for a part of the dry run. A state machine of the user's own has a name that its path does not show, so any path passes.
-check_machine() { # SERVICE: fails with advice if RAFTD_MACHINE does not select the state machine that the node reports.
-    local option member='"machine":"([^"]+)"'
-    [[ $(describe_node "$1" 2>/dev/null) =~ $member && $("${compose[@]}" config) != *--machine* ]] || return 0
-    case ${BASH_REMATCH[1]} in
-    hashmap | register | etcd) option=${BASH_REMATCH[1]} ;;
-    sqlite-*) option=sqlite ;; # Its name has the version of its format.
-    *) option="PATH or exec:PROGRAM" ;;
-    esac
-    # shellcheck disable=SC2016 # The container's shell expands the variables.
-    run_in "$1" 'case ${RAFTD_MACHINE:-hashmap} in
-        "$2" | */* | exec:*) ;;
-        *) echo "the data is of the state machine $1; set RAFTD_MACHINE=$2 in .env" >&2 && exit 1 ;;
-        esac' "${BASH_REMATCH[1]}" "$option" </dev/null
-}
-
 # Fails with the node's error if a new container of it would not start, with its real options and memory limit. With `empty`, that is a
-# start without its data. An image before 0.8.0 has no dry run, but checks its options and a backup before it creates its data directory.
-# So it gets one that cannot exist.
+# start without its data.
 check_start() { # SERVICE VARIABLE=VALUE [empty]
-    local output dry_run=true directory=${3:+/dev/shm/empty}
-    output=$(run_in "$1" 'raftd --help' </dev/null) || return
-    if [[ $output != *--dry-run* ]]; then
-        [ -n "$directory" ] || check_machine "$1" || return
-        dry_run='' directory=/dev/null/data
-    fi
+    local output directory=${3:+/dev/shm/empty}
     if [[ -n $directory && $("${compose[@]}" config) == *--data-dir* ]]; then # It overrides the variable, so the node would use its real data.
         echo "$1 cannot be checked in advance, because the compose file has --data-dir" >&2
         return
     fi
-    output=$("${compose[@]}" run --rm --no-deps -T -e "$2" ${dry_run:+-e RAFTD_DRY_RUN=true} ${directory:+-e "RAFTD_DATA_DIR=$directory"} "$1" \
-        2>&1 </dev/null) || grep -q "storage.*/dev/null/data" <<<"$output" || { echo "$output" >&2 && return 1; }
+    output=$("${compose[@]}" run --rm --no-deps -T -e "$2" -e RAFTD_DRY_RUN=true ${directory:+-e "RAFTD_DATA_DIR=$directory"} "$1" \
+        2>&1 </dev/null) || { echo "$output" >&2 && return 1; }
     grep 'are not checked' <<<"$output" >&2 || true
 }
 

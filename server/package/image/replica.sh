@@ -8,27 +8,18 @@ set -eu
 shared=/var/lib/raftd-nodes
 own=$RAFTD_DATA_DIR
 
-# An older image or compose file would serve empty or outdated data from the anonymous volume. If it cannot open its lock file, it exits.
-disable_own_volume() {
-    [ ! -d "$own/lock" ] || return 0
-    rm -f "$own/lock"
-    mkdir "$own/lock"
-    sync "$own"
-}
-
 # Up to 0.4.0 the anonymous volume had the data. The copy is named after the node's identity, so an interrupted move leaves no second one.
 move_old_data() {
     copy=node-$(sha256sum <"$own/identity" | cut -c 1-12)
     if [ ! -e "$shared/$copy" ]; then
         rm -rf "$shared/.$copy"
         cp -a "$own" "$shared/.$copy"
-        rm -rf "$shared/.$copy/lock"
+        rm -rf "$shared/.$copy/lock" # After an interrupted move by 1.2.0 or earlier, it is a directory.
         sync -f "$shared"
-        disable_own_volume
         mv "$shared/.$copy" "$shared/$copy"
     fi
     sync "$shared"
-    find "$own" -mindepth 1 ! -path "$own/lock" ! -path "$own/identity" -delete
+    find "$own" -mindepth 1 ! -path "$own/identity" -delete
     rm "$own/identity"
 }
 
@@ -61,5 +52,4 @@ lock_directory
 # A restart writes nothing here, so it works on a full disk.
 grep -qsxF "$name" "$directory/container" || echo "$name" >"$directory/container"
 [ "$(readlink "$own/node")" = "$directory" ] || ln -sfn "$directory" "$own/node"
-disable_own_volume
 RAFTD_DATA_DIR=$directory exec raftd "$@" 8<&-

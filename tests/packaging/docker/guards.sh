@@ -72,16 +72,11 @@ for script in replace recover restore; do
     states='ready ready ready'
     [ $script != recover ] || states='waiting lost lost'
     BAD_OPTION='not a duration' rejects "$states" $script node1 'not a duration'
-    OLD_IMAGE=1 BAD_OPTION='not a duration' rejects "$states" $script node1 'not a duration'
     RAFTD_MACHINE=etcd rejects "$states" $script node1 'belongs to hashmap'
 done
 DAMAGED=1 rejects 'waiting lost lost' recover node1 'is damaged'
 DAMAGED=1 replaces 'ready ready ready' node2
 LOCKED=1 RAFTD_MACHINE=etcd rejects 'ready ready ready' replace node2 'belongs to hashmap'
-OLD_IMAGE=1 RAFTD_MACHINE=etcd rejects 'ready ready ready' replace node2 'set RAFTD_MACHINE=hashmap'
-OLD_IMAGE=1 RAFTD_MACHINE=etcd rejects 'waiting lost lost' recover node1 'set RAFTD_MACHINE=hashmap'
-OLD_IMAGE=1 replaces 'ready ready ready' node2
-OLD_IMAGE=1 recovers 'down lost lost' node1
 
 mkdir app
 touch app/bank.{py,ts}

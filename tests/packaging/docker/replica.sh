@@ -35,10 +35,9 @@ for ((step = 1, status = 9; status == 9; step++)); do
     mkdir -p own/log shared
     printf one | tee own/{identity,lock} >own/log/entries
     start $step >/dev/null && status=0 || status=$?
-    [ -z "$(ls shared)" ] || [ -d own/lock ] || fail "an older image cannot use the original beside the copy"
     [ "$(start 0)" = oneone ] || fail "the node has its data"
     [ "$(find "$work/shared" -mindepth 1 -maxdepth 1)" = "$(readlink own/node)" ] || fail "there is one copy"
-    [ "$(echo own/*)" = "own/lock own/node" ] || fail "the original is deleted"
+    [ "$(echo own/*)" = own/node ] || fail "the original is deleted"
 done
 [ "$status" = 0 ] || fail "the move ends"
 echo "moving a replica's data: $((step - 2)) interruptions passed"

@@ -92,8 +92,6 @@ has_names() {
 }
 until_true 60 "the nodes have the names of their containers" has_names
 until_true 30 "raftctl accepts such a name" docker exec "$(container 1)" raftctl transfer "$(container 2)"
-[ "$(docker run --rm --volumes-from "$(container 1)" raftd timeout 20 /usr/bin/raftd 2>"$log" || echo $?)" = 1 ] ||
-    fail "no empty cluster starts in the anonymous volume"
 
 scale 5 || fail "two more start: $(cat "$log")"
 plain_up_keeps 5 || fail "a plain up keeps them"
