@@ -15,7 +15,7 @@ from harness import ROOT, run_raftd
 
 SCRIPT = os.path.join(ROOT, "server", "package", "raftd-bundle")
 HOSTS = ("node1", "node2", "node3")
-TOOLS = "awk cat chmod cp date grep iconv mkdir mv od openssl rm sed sort tar touch tr wc".split()
+TOOLS = "awk cat chmod cp date grep iconv mkdir mv openssl rm sed sort tar touch tr wc".split()
 
 
 class BundleTest(unittest.TestCase):
@@ -155,9 +155,9 @@ class BundleTest(unittest.TestCase):
         self.assertEqual(manifests[0]["serial"], manifests[1]["serial"])
         self.assertNotEqual(manifests[0]["nonce"], manifests[1]["nonce"])
 
-    def extract_released_script(self):
-        released = self.work / "released"
-        released.write_bytes(subprocess.check_output(["git", "show", f"{manual.FIRST_WITH_BUNDLES}:server/package/raftd-bundle"], cwd=ROOT))
+    def extract_released_script(self, commit):
+        released = self.work / commit
+        released.write_bytes(subprocess.check_output(["git", "show", f"{commit}:server/package/raftd-bundle"], cwd=ROOT))
         return released
 
     def create_own_authority(self, name, days, issuer=None):
@@ -168,10 +168,10 @@ class BundleTest(unittest.TestCase):
                         f"x509 -req -in request -extfile extensions -days {days} {signer} -out {name}.pem"):
             subprocess.run(["openssl", *command.split()], cwd=self.folder, check=True, capture_output=True)
 
-    @unittest.skipUnless(manual.has_commit(manual.FIRST_WITH_BUNDLES), "the clone lacks the release 1.1.0")
-    def test_standard_output_is_that_of_1_1_0(self):
+    @unittest.skipUnless(manual.has_commit(manual.PREVIOUS_RELEASE), "the clone lacks the previous release")
+    def test_standard_output_is_that_of_the_previous_release(self):
         outputs = []
-        for self.script in self.extract_released_script(), SCRIPT:
+        for self.script in self.extract_released_script(manual.PREVIOUS_RELEASE), SCRIPT:
             self.run_script("node1", "node2")
             self.create_own_authority("ca", 100)  # It expires before the certificates.
             outputs.append([self.run_script(argument) for argument in ("node3", "3=", *["--next-authority"] * 3)])
@@ -186,10 +186,10 @@ class BundleTest(unittest.TestCase):
         self.assertIn("state trusted", self.verify())
 
     @unittest.skipUnless(manual.has_commit(manual.FIRST_WITH_BUNDLES), "the clone lacks the release 1.1.0")
-    def test_the_script_of_1_1_0_and_this_one_take_turns_in_a_folder(self):
-        released = self.extract_released_script()
+    def test_this_script_and_the_previous_one_take_turns_in_a_folder_of_1_1_0(self):
+        first, previous = map(self.extract_released_script, (manual.FIRST_WITH_BUNDLES, manual.PREVIOUS_RELEASE))
         history = []
-        for self.script, step in (released, 1), (SCRIPT, 2), (released, 3), (SCRIPT, 1):
+        for self.script, step in (first, 1), (SCRIPT, 2), (previous, 3), (SCRIPT, 1):
             self.assertIn(f"Step {step} of 3", self.run_script("node1", "node2", "--next-authority"))
             manifest = self.read_manifest()
             self.assertEqual(manifest.get("earlier", []), sorted(history))
@@ -274,7 +274,7 @@ class BundleTest(unittest.TestCase):
         self.run_script(*HOSTS)
         texts = {"tokens": self.read("tokens") + "read  0123456789abcdef  Zo\u00eb\n", "options": "RAFTD_MACHINE=etcd\n",
                  "names": "balancer\n", "nodes": self.read("nodes")}
-        for encoding, line_end in ("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-8", "\r"):
+        for encoding, line_end in ("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-8", "\r"):
             with self.subTest(encoding=encoding, line_end=line_end):
                 for name, text in texts.items():
                     (self.folder / name).write_bytes(text.rstrip().replace("\n", line_end).encode(encoding))
@@ -283,6 +283,18 @@ class BundleTest(unittest.TestCase):
                 self.assertEqual((bundle / "tokens").read_bytes(), f"{texts['tokens']}write  {token}  shop\n".encode())
                 self.assertEqual((bundle / "options").read_bytes(), texts["options"].encode())
                 self.assertIn("DNS:balancer,", self.describe_certificate("node2"))
+
+    def test_a_file_in_another_encoding_is_rejected(self):
+        self.run_script(*HOSTS)
+        text = self.read("tokens") + "read  0123456789abcdef  Zo\u00eb\n"
+        for encoding in "utf-16", "latin-1":
+            with self.subTest(encoding):
+                (self.folder / "tokens").write_bytes(text.encode(encoding))
+                before = self.read_folder()
+                done = self.attempt()
+                self.assertEqual(done.returncode, 1)
+                self.assertIn("tokens is not valid UTF-8", done.stderr)
+                self.assertEqual(self.read_folder(), before)
 
     def test_each_step_to_a_new_authority_trusts_the_certificates_of_the_one_before(self):
         self.run_script(*HOSTS)

@@ -1,14 +1,17 @@
 """Runs the manual's examples. An example is a curl command in an `sh` block, followed by its output as comments."""
 
 import os
+import pathlib
 import re
 import subprocess
 
 from harness import ROOT, Node, wait_for
 
 OUTPUT_LINE = re.compile(r"# ([\[{\d\"].*|[a-z]\S*)$")
-BEFORE_BUNDLES = "243c962a"  # 1.0.0, the last release whose guides set machines up by hand. Its recipes must keep working.
-FIRST_WITH_BUNDLES = "bfa8963b"  # 1.1.0. Its folders, bundles and machines must keep working.
+# The machines, folders and bundles that these two releases have set up must keep working.
+BEFORE_BUNDLES = "243c962a"  # 1.0.0, the last release whose guides set machines up by hand.
+FIRST_WITH_BUNDLES = "bfa8963b"  # 1.1.0
+PREVIOUS_RELEASE = pathlib.Path(ROOT, "tests/cluster/upgrade/previous").read_text(encoding="utf-8").splitlines()[-1].split()[0]
 
 
 def has_commit(commit):

@@ -1,12 +1,8 @@
-"""Slips in the token file, and the commands from the manual of 1.0.0 on files as editors save them."""
+"""Slips in the token file, and files as editors save them."""
 
-import os
 import pathlib
-import re
-import subprocess
 import unittest
 
-import manual
 from credentials import bearer
 from harness import ClusterTest, run_raftd, wait_for
 
@@ -26,11 +22,6 @@ class TokenSlipsTest(ClusterTest):
     def get_name(self, token):
         return self.node.ask("GET", "/v1/whoami", headers=bearer(token)).json().get("name")
 
-    def run_recipe(self, heading, path):
-        section = manual.page("docs/tokens.md", heading, manual.BEFORE_BUNDLES)
-        command = re.search(r"^```sh\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)[1]
-        subprocess.run(["sh", "-c", command.replace("/etc/raftd/tokens", str(path))], check=True, env={**os.environ, "LC_ALL": "C.UTF-8"})
-
     def test_token_in_a_name_is_reported_and_never_printed(self):
         self.start_node(f"admin {OTHER} ops\nwrite {OLD} shopwrite {NEW} search\n")
         masked = "shopwrite **************** search"
@@ -48,8 +39,7 @@ class TokenSlipsTest(ClusterTest):
                       [(finding["code"], finding["severity"], finding["evidence"]) for finding in doctor.json()["findings"]])
         self.assertNotIn(NEW, self.audit.read_text() + self.node.log() + dry_run.stderr + doctor.body.decode())
 
-    @unittest.skipUnless(manual.has_commit(manual.BEFORE_BUNDLES), "the clone lacks the release 1.0.0")
-    def test_manual_adds_and_revokes_a_token_however_the_file_was_saved(self):
+    def test_tokens_are_read_however_the_file_was_saved(self):
         self.start_node(f"admin {OTHER}\n")
         files = {
             "no final line end": f"write {OLD} search\nadmin {OTHER} old search".encode(),
@@ -57,16 +47,13 @@ class TokenSlipsTest(ClusterTest):
             "Windows": f"\ufeff  write\t{OLD}\tsearch \r\nadmin {OTHER} old search\r\n".encode(),
             "Latin-1": f"admin {OTHER} old search\nwrite:\u00e4/ {OLD} search\n# f\u00fcr".encode("latin-1"),
         }
-        draft = self.path.with_name("draft")
         for variant, content in files.items():
             with self.subTest(variant):
-                draft.write_bytes(content)
-                old_name = "search # added in May" if b"May" in content else "search"
-                for heading, names in ("Add an application", [old_name, "search"]), ("Revoke a token", [None, None]):
-                    self.run_recipe(heading, draft)
-                    self.path.write_bytes(draft.read_bytes())
-                    expected = [*names, "old search"]
-                    wait_for(lambda expected=expected: [self.get_name(token) for token in (OLD, NEW, OTHER)] == expected, heading)
+                self.path.write_bytes(content)
+                expected = ["search # added in May" if b"May" in content else "search", "old search"]
+                wait_for(lambda expected=expected: [self.get_name(token) for token in (OLD, OTHER)] == expected, "both tokens are read")
+                self.path.write_text(f"admin {OTHER}\n")
+                wait_for(lambda: self.get_name(OLD) is None, "the token is revoked")
 
 
 if __name__ == "__main__":

@@ -116,9 +116,7 @@ check_clock() {
 
 # The dry run does not verify the node's own certificate, but every other node will.
 check_certificate() {
-    local probe=(raftd probe --certificate "$work/node.pem" --authorities "$work/trusted.pem")
-    "${probe[@]}" &>/dev/null || return 0 # The raftd of 1.1.0 lacks this check.
-    read_facts "${probe[@]}"
+    read_facts raftd probe --certificate "$work/node.pem" --authorities "$work/trusted.pem"
     [[ ${node[state]} == trusted ]] ||
         fail "no node would accept the bundle's certificate, so nothing was changed: ${node[reason]}" \
             "This machine's clock shows $(date -u '+%F %T UTC'). If that is right, check the clock of your own computer, and replace" \

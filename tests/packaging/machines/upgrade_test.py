@@ -1,4 +1,4 @@
-"""A folder and machines that the commands of 1.1.0 have set up. Those commands are in /opt/released, and drive today's raftd."""
+"""A folder and machines that the commands of an earlier release have set up. Those commands are in /opt/released, and drive today's raftd."""
 
 import subprocess
 import unittest
@@ -10,11 +10,12 @@ from harness import ROOT
 RELEASED_BUNDLE, RELEASED_NODE = "/opt/released/raftd-bundle", "/opt/released/node/raftd-node"
 
 
-@unittest.skipUnless(manual.has_commit(manual.FIRST_WITH_BUNDLES), "the clone lacks the release 1.1.0")
-class UpgradeTest(FleetTest):
+class ReleasedTest(FleetTest):
+    release: str
+
     def setUp(self) -> None:
         super().setUp()
-        scripts = subprocess.check_output(["git", "archive", f"{manual.FIRST_WITH_BUNDLES}:server/package", "raftd-bundle", "node"], cwd=ROOT)
+        scripts = subprocess.check_output(["git", "archive", f"{self.release}:server/package", "raftd-bundle", "node"], cwd=ROOT)
         for computer in self.desk, *self.add_machines(*HOSTS):
             computer.run("sudo mkdir /opt/released; sudo tar -xf - -C /opt/released", data=scripts)
         self.desk.run(f"mkdir raftd-secrets; cd raftd-secrets; {RELEASED_BUNDLE} node1 node2 node3")
@@ -23,6 +24,11 @@ class UpgradeTest(FleetTest):
     def install_with(self, command: str) -> None:
         for host, machine in self.machines.items():
             self.assertNotIn("restart", machine.run(f"{command} install -", data=self.desk.read(f"{host}.bundle")))
+
+
+@unittest.skipUnless(manual.has_commit(manual.PREVIOUS_RELEASE), "the clone lacks the previous release")
+class PreviousCommandsTest(ReleasedTest):
+    release = manual.PREVIOUS_RELEASE
 
     def test_the_commands_of_both_releases_take_turns_without_a_restart(self) -> None:
         self.machines["node1"].run(f"{RELEASED_NODE} create")
@@ -42,15 +48,15 @@ class UpgradeTest(FleetTest):
         self.assert_nothing_lost()
         self.assertEqual(self.list_pids(), pids)
 
+
+@unittest.skipUnless(manual.has_commit(manual.FIRST_WITH_BUNDLES), "the clone lacks the release 1.1.0")
+class FirstRecordsTest(ReleasedTest):
+    """The manifests of 1.1.0 have no nonce, and its machines no record of their first directory."""
+
+    release = manual.FIRST_WITH_BUNDLES
+
     def test_create_does_not_ask_on_a_waiting_machine(self) -> None:
         self.machines["node1"].run("raftd-node create")
-
-    def test_install_works_with_a_raftd_that_cannot_verify_certificates(self) -> None:
-        node1 = self.machines["node1"]
-        node1.write("/opt/raftd", f'#!/bin/sh\n[ "$4" != --authorities ] || exit 2\nexec {node1.run("command -v raftd")} "$@"\n'.encode())
-        self.make_bundles()
-        node1.run("chmod a+rx /opt/raftd; ln -s $(command -v raftd-node) /opt; /opt/raftd-node install -", data=self.desk.read("node1.bundle"))
-        self.assertEqual(node1.read("/etc/raftd/node.pem").decode().strip(), self.desk.run("tar -xOf node1.bundle node.pem"))
 
     def test_create_asks_on_a_member_that_a_newer_command_has_seen(self) -> None:
         self.machines["node1"].run(f"{RELEASED_NODE} create")

@@ -90,10 +90,10 @@ class InputTest(FleetTest):
     def test_options_that_systemd_cannot_read(self):
         node1, = self.add_machines("node1")
         self.make_bundles()
-        for line in "GREETING=gr\u00fc\u00df\n".encode("latin-1"), "RAFTD_MACHINE=etcd\r\n".encode("utf-16-le"):
-            self.desk.write("options", b"RAFTD_AUDIT_LOG=-\n" + line)
-            self.make_bundles()
-            self.assert_refuses(node1, "raftd-node install -", "cannot read the bundle's options.*UTF-8", data=self.desk.read("node1.bundle"))
+        # Without a byte order mark, these bytes are also valid UTF-8, so raftd-bundle accepts them.
+        self.desk.write("options", b"RAFTD_AUDIT_LOG=-\n" + "RAFTD_MACHINE=etcd\r\n".encode("utf-16-le"))
+        self.make_bundles()
+        self.assert_refuses(node1, "raftd-node install -", "cannot read the bundle's options.*UTF-8", data=self.desk.read("node1.bundle"))
 
     def test_an_unchanged_bundle_does_not_pass_for_a_revocation(self):
         node1, _ = self.add_machines("node1", "node2")
