@@ -321,7 +321,7 @@ client-tests: all | $(SETUP)-clients ## test the clients for Python, JavaScript,
 
 ##@ Test other platforms
 .PHONY: kubernetes-test
-kubernetes-test: all ## run unmodified kube-apiservers on raftd, and the manifest and the Helm chart on real pods; needs root and micromamba, and takes about an hour
+kubernetes-test: all ## run unmodified kube-apiservers on raftd, and the Helm chart on real pods; needs root and micromamba, and takes about an hour
 	@KUBERNETES=$$(tests/packaging/kubernetes/build) && export KUBERNETES RAFTD=$(abspath $(BUILD)/raftd) && \
 		python3 -B tests/packaging/kubernetes/apiserver_test.py && python3 -B tests/packaging/kubernetes/switch_test.py && \
 		tests/packaging/kubernetes/pods

@@ -123,5 +123,7 @@ jobs:
   podAnnotations: {}
   podLabels: {}
   affinity: {}
-  # For the containers that load no backup. Merged into {requests: {cpu: 50m, memory: 32Mi}, limits: {memory: 256Mi}}.
-  resources: {}
+  # For the containers that load no backup.
+  resources:
+    requests: {cpu: 50m, memory: 32Mi}
+    limits: {memory: 256Mi}

@@ -129,11 +129,11 @@ class UpgradeTest(ReleaseTest):
         self.upgrade("env.RAFTD_HEARTBEAT=50ms")
         self.assertEqual(writer.find_lost(self.client()), [])
 
-    def test_a_release_of_the_first_chart_is_upgraded_and_rolled_back(self):
+    def test_a_release_of_the_previous_chart_is_upgraded_and_rolled_back(self):
         self.install("env.RAFTD_AUDIT_LOG=/var/lib/raftd/$(POD_NAME).log", chart=extract_chart(self.directory))
         writer = self.start_writer(self.client())
         runs = self.list_runs()
-        self.upgrade()
+        self.upgrade("podAnnotations.restart=1")  # Both charts run the same image here.
         self.assertEqual(self.list_replaced(runs), PODS)
         self.helm("test", "raftd")
         self.roll_back(1)

@@ -1,16 +1,15 @@
 """Runs the chart's dry-run.sh without a Kubernetes. RAFTD names the program."""
 
 import os
-import tempfile
 import unittest
 
 from kubectl import run
 from release import CHART
 
 
-def check(*variables, scheme="http", image=(), folder=None):
+def check(*variables, scheme="http", image=()):
     """Returns the script's error. `image` has the variables that the image sets."""
-    folder = folder or os.path.dirname(os.environ["RAFTD"])
+    folder = os.path.dirname(os.environ["RAFTD"])
     return run("env", "-i", f"PATH={folder}:{os.defpath}", f"CLUSTER_SCHEME={scheme}", *image,
                "bash", os.path.join(CHART, "scripts", "dry-run.sh"), *variables)
 
@@ -36,13 +35,6 @@ class DryRunTest(unittest.TestCase):
         unknown = "RAFTD_ELECTION_TIMEOUT=$(RAFTD_ELECTION_TIMEOUT)"
         self.assertEqual(check(unknown, "RAFTD_HEARTBEAT=2s"), "")
         self.assertIn("'soon'", check(unknown, "RAFTD_HEARTBEAT=soon"))
-
-    def test_a_raftd_without_a_dry_run_passes(self):
-        with tempfile.TemporaryDirectory(prefix="raftd-test-") as folder:
-            with open(os.path.join(folder, "raftd"), "w", encoding="utf-8") as file:
-                file.write("#!/bin/sh\necho \"raftd: unknown option '$1'; see raftd --help\" >&2\nexit 2\n")
-            os.chmod(file.name, 0o755)
-            self.assertEqual(check("RAFTD_HEARTBEAT=100ms", folder=folder), "")
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@ import json
 import os
 
 from kubectl import wait_until
-from release import CHART, PREVIOUS_RELEASE, ReleaseTest, extract_chart
+from release import CHART, ReleaseTest, extract_chart
 
 # Debian's image, which has bash, but neither raftd, curl nor jq.
 WRONG_IMAGE = ["image.repository=pause", "image.tag=test"]
@@ -16,7 +16,7 @@ class CheckTest(ReleaseTest):
         return self.get("statefulset", "raftd")["metadata"]["generation"]
 
     def test_an_image_without_the_tools_reaches_no_pod(self) -> None:
-        self.install(chart=extract_chart(self.directory, PREVIOUS_RELEASE))
+        self.install(chart=extract_chart(self.directory))
         writer = self.start_writer(self.client())
         self.assert_fails(self.upgrade_arguments(*WRONG_IMAGE), MISSING_TOOLS)
         self.assert_fails(["rollback", "raftd", str(self.revision())], MISSING_TOOLS)

@@ -16,8 +16,6 @@ BASE_VALUES = ["image.repository=raftd", "image.tag=latest", "image.pullPolicy=N
 EVERYTHING = ["machine=etcd", "tls.certManager.issuerRef.name=authority", "backup.enabled=true", "backup.s3.path=bucket/folder",
               "restore.id=1798969114", "restore.from=s3", "metrics.serviceMonitor.enabled=true", "metrics.prometheusRule.enabled=true",
               "env.RAFTD_AUDIT_LOG=-", "env.PASSWORD.valueFrom.secretKeyRef.name=shop", "podLabels.tier=1", "extraHosts={db.example.com}"]
-FIRST_RELEASE = "243c962a"  # 1.0.0
-PREVIOUS_RELEASE = "bfa8963b"  # 1.1.0
 # No node can start with it, but the dry run before an upgrade does not see that.
 UNWRITABLE_PATH = "env.RAFTD_AUDIT_LOG=/etc/audit.log"
 
@@ -35,8 +33,9 @@ def is_helm_3():
     return run("helm", "version", "--short").startswith("v3.")
 
 
-def extract_chart(directory, release=FIRST_RELEASE):
-    """Returns the folder of an earlier release's chart. Skips the test in a clone without that commit."""
+def extract_chart(directory):
+    """Returns the folder of the previous release's chart. Skips the test in a clone without that commit."""
+    release = read("tests", "cluster", "upgrade", "previous").splitlines()[-1].split()[0]
     archive = subprocess.run(["git", "-C", ROOT, "archive", release, "server/package/chart", "api/prometheus"],
                              capture_output=True, check=False)
     if archive.returncode != 0:

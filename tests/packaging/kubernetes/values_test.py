@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 from kubectl import run
-from release import CHART, EVERYTHING, extract_chart, is_helm_3, read, set_values
+from release import CHART, EVERYTHING, extract_chart, read, set_values
 
 # Python has no parser of YAML, so a second chart turns the objects into JSON.
 TO_JSON = """{{- $objects := list }}
@@ -145,7 +145,7 @@ class ValuesTest(unittest.TestCase):
         self.assertEqual(list_variables(list_pods(objects)["shop-raftd"])[-3:],
                          [("A", str(2 ** 53 - 1)), ("B", "1234567890123456789"), ("C", "1234567890123456789")])
 
-    def test_a_rounded_number_is_accepted_as_in_the_first_release_but_gets_a_warning(self):
+    def test_a_rounded_number_is_accepted_but_gets_a_warning(self):
         chart = pathlib.Path(shutil.copytree(CHART, os.path.join(self.directory, "notes")))  # `helm template` prints no notes.
         (chart / "templates" / "notes.yaml").write_text('notes: {{ include "raftd/templates/NOTES.txt" . | toJson }}', encoding="utf-8")
         objects = self.render({"env": {"EXACT": 2 ** 53 - 1, "LIMIT": 2 ** 63 - 1, "LOW": -2 ** 53 - 1, "TEXT": str(2 ** 63 - 1)}}, chart=chart)
@@ -160,31 +160,17 @@ class ValuesTest(unittest.TestCase):
         after = list_pods(self.render_everything({"env": {**dict.fromkeys(names, "mine"), "URL": "$(CLUSTER_NAME)"}}))
         for name in ("shop-raftd", "shop-raftd-reconcile"):
             variables = dict(list_variables(after[name]))
-            if not is_helm_3():
-                self.assertEqual(len(variables), len(list_variables(after[name])))
+            self.assertEqual(len(variables), len(list_variables(after[name])))
             self.assertEqual({variable.removeprefix("CHART_USER_") for variable, value in variables.items() if value == "mine"}, names)
             self.assertEqual(variables["URL"], "$(CHART_USER_CLUSTER_NAME)")
             for variable, value in list_variables(before[name]):
                 if not variable.startswith(("RAFTCTL_", "MANAGED_BY", "HELM_RELEASE")):
                     self.assertEqual(variables[variable], value, variable)
 
-    def test_a_name_is_repeated_only_where_its_removal_would_delete_the_variable(self):
+    def test_no_name_is_repeated(self):
         env = {"POD_NAME": {"valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}, "CLUSTER_NAME": "shop-raftd", "MANAGED_BY": "us"}
         names = [name for name, _ in list_variables(list_pods(self.render({"env": env}))["shop-raftd"])]
-        self.assertEqual([names.count(name) for name in env], [2 if is_helm_3() else 1] * 3)
-
-    def test_an_upgrade_keeps_the_names_that_the_first_release_repeats(self):
-        env = {"POD_NAME": {"valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}, "CLUSTER_NAME": "$(HELM_RELEASE)-raftd", "MANAGED_BY": "us"}
-        [installed] = [found for found in self.render({"env": env}, chart=extract_chart(self.directory)) if found["kind"] == "StatefulSet"]
-        installed["spec"]["template"]["spec"]["containers"] += [{"name": "bare"}, {"name": "sidecar", "env": [{"name": "CLUSTER_SCHEME"}]}]
-        # `helm template` has no Kubernetes, so this copy of the chart looks the StatefulSet up in a file.
-        chart = pathlib.Path(shutil.copytree(CHART, os.path.join(self.directory, "upgrade")))
-        objects = {"apps/v1": {"StatefulSet": {installed["metadata"]["namespace"]: {"shop-raftd": installed}}}}
-        (chart / "objects.json").write_text(json.dumps(objects), encoding="utf-8")
-        template = re.sub(r"lookup (.*) }}", r'dig \1 dict (.Files.Get "objects.json" | fromJson) }}', read(CHART, "templates", "_env.tpl"))
-        (chart / "templates" / "_env.tpl").write_text(template, encoding="utf-8")
-        names = [name for name, _ in list_variables(list_pods(self.render({"env": {**env, "CLUSTER_SCHEME": "new"}}, chart=chart))["shop-raftd"])]
-        self.assertEqual([names.count(name) for name in [*env, "CLUSTER_SCHEME"]], [2, 2, 2, 1])
+        self.assertEqual([names.count(name) for name in env], [1, 1, 1])
 
     def test_the_check_gets_the_options_but_needs_none_of_their_sources(self):
         source = {"valueFrom": {"secretKeyRef": {"name": "created-later", "key": "key"}}}
@@ -193,26 +179,21 @@ class ValuesTest(unittest.TestCase):
         self.assertEqual(check["spec"]["containers"][0]["args"], ["RAFTD_HEARTBEAT=$(RAFTD_HEARTBEAT)", "RAFTD_SNAPSHOT_ENTRIES=1000000"])
         self.assertNotIn("created-later", json.dumps(check))
 
-    def test_the_values_of_the_first_release_give_the_same_objects(self):
+    def test_the_values_of_the_previous_release_give_the_same_objects(self):
         def normalize(objects):
-            """Removes the scripts, and what only they read."""
+            """Removes the scripts and the alerts."""
             for pod in list_pods(objects).values():
                 pod["metadata"].get("annotations", {}).pop("checksum/start", None)
-                for container in pod["spec"]["containers"]:
-                    container["env"] = sorted((variable for variable in container["env"] if variable["name"] not in ("IS_UPGRADE", "RELEASE_NAME")),
-                                              key=lambda variable: variable["name"])
-                    if container["name"] == "check":
-                        container.pop("args", None)
             return {(found["kind"], found["metadata"]["name"]): found for found in objects if found["kind"] not in ("ConfigMap", "PrometheusRule")}
 
-        first = extract_chart(self.directory)
-        reused = os.path.join(self.directory, "reused")  # --reuse-values replaces the new chart's defaults with the old ones.
-        shutil.copytree(CHART, reused)
-        shutil.copy(os.path.join(first, "values.yaml"), reused)
+        previous = extract_chart(self.directory)
         for values in ({}, {**SCHEDULING, "affinity": AFFINITY, "podAnnotations": {"a": "b"}, "resources": None, "podSecurityContext": None}):
-            expected = normalize(self.render_everything(values, first))
-            for chart in (CHART, reused):
-                self.assertEqual(normalize(self.render_everything(values, chart)), expected)
+            self.assertEqual(normalize(self.render_everything(values)), normalize(self.render_everything(values, previous)))
+
+    def test_the_defaults_of_the_previous_release_can_be_reused(self):
+        reused = shutil.copytree(CHART, os.path.join(self.directory, "reused"))  # --reuse-values replaces the new defaults with the old ones.
+        shutil.copy(os.path.join(extract_chart(self.directory), "values.yaml"), reused)
+        self.assertEqual(list_pods(self.render_everything({}, reused))["shop-raftd"], list_pods(self.render_everything({}))["shop-raftd"])
 
 
 if __name__ == "__main__":

@@ -31,7 +31,7 @@ require_tools() { # NAME...
         esac >/dev/null || missing+=" $tool"
     done
     [ -n "$missing" ] || return 0
-    echo "The image lacks, or cannot run:$missing. Use raftd's image, 1.0.0 or later, or one that is built on it." >&2
+    echo "The image lacks, or cannot run:$missing. Use raftd's image, or one that is built on it." >&2
     return 1
 }
 

@@ -29,7 +29,6 @@ report=$(raftd --dry-run --machine hashmap --data-dir "$folder/data" --token-fil
 # Status 2 is an invalid option. An error that begins with a variable is in its own value, and any other may be due to an unknown one.
 case $status:$is_complete:$report in
 0:*) ;;
-2:*"unknown option '--dry-run'"*) echo "Not checked: the options, because this version of raftd has no dry run." >&2 ;;
 2:yes:* | '2::raftd: RAFTD_'*) echo "${report#raftd: }" ;;
 2:*) echo "Not checked: an error that may be due to a value which only the nodes know. $report" >&2 ;;
 *)

@@ -41,39 +41,12 @@ The scripts remove the prefix for raftd (exec_raftd).
 - {name: RESTORE_FILE, value: {{ .Values.restore.file | default "" | quote }}}
 {{- end }}
 
-{{/* Prints a JSON object with the names that the installed StatefulSet has twice. It is empty without access to Kubernetes. */}}
-{{- define "raftd.repeatedEnv" -}}
-{{- $seen := dict }}
-{{- $repeated := dict }}
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "raftd.name" .) }}
-{{- range dig "spec" "template" "spec" "containers" list $installed }}
-{{- range eq .name "raftd" | ternary .env list }}
-{{- $_ := set (hasKey $seen .name | ternary $repeated $seen) .name true }}
-{{- end }}
-{{- end }}
-{{- toJson $repeated }}
-{{- end }}
-
-{{/*
-The variables of a node. Helm 4 rejects a new container that has a name twice. Helm 3 uses the last entry, but deletes both if an
-upgrade removes one, and so does Helm 4 in a release of Helm 3. So a variable of the user stays a second entry, as in 1.0.0,
-if it is one already. Under Helm 3, which may render without access to Kubernetes, it also does if it does the scripts no harm.
-*/}}
+{{/* The variables of a node. No name may appear twice: Helm 4 rejects that, and Helm 3 deletes both entries when one is removed. */}}
 {{- define "raftd.nodeEnv" -}}
 {{- $env := .Values.env | default dict }}
 {{- $scheme := include "raftd.scheme" . }}
 {{- $tls := include "raftd.tlsPrefix" . }}
-{{- $mayRepeat := hasPrefix "v3." .Capabilities.HelmVersion.Version }}
-{{- $repeated := include "raftd.repeatedEnv" . | fromJson }}
-
-{{- $reserved := list }}
-{{- range $name, $own := dict "CLUSTER_NAME" (include "raftd.name" .) "CLUSTER_SCHEME" $scheme "POD_NAMESPACE" .Release.Namespace "POD_NAME" "" }}
-{{- $value := get $env $name }}
-{{- $isSame := or (eq (toString $value) $own) (and (hasPrefix "POD_" $name) (kindIs "map" $value)) }}
-{{- if not (or (hasKey $repeated $name) (and $mayRepeat $isSame)) }}
-{{- $reserved = append $reserved $name }}
-{{- end }}
-{{- end }}
+{{- $reserved := list "CLUSTER_NAME" "CLUSTER_SCHEME" "POD_NAMESPACE" "POD_NAME" }}
 
 {{- /* For the advice of the doctor and the page, and for `kubectl exec POD -- raftctl`. The user's variables replace these. */}}
 {{- $defaults := dict "MANAGED_BY" "helm" "HELM_RELEASE" .Release.Name }}
@@ -86,7 +59,7 @@ if it is one already. Under Helm 3, which may render without access to Kubernete
 {{- include "raftd.scriptEnv" . }}
 - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 {{- range $name, $value := $defaults }}
-{{- if or $mayRepeat (hasKey $repeated $name) (not (hasKey $env $name)) }}
+{{- if not (hasKey $env $name) }}
 - {name: {{ $name }}, value: {{ quote $value }}}
 {{- end }}
 {{- end }}

@@ -26,7 +26,7 @@ securityContext: {{ toJson .Values.securityContext }}
 terminationMessagePolicy: FallbackToLogsOnError
 {{- end }}
 
-{{/* -- The pods of the Jobs. After `--reuse-values` from 1.0.0, .Values.jobs is absent, so its defaults are here. -- */}}
+{{/* -- The pods of the Jobs. The heading `jobs` may be null. -- */}}
 
 {{- define "raftd.jobLabels" -}}
 {{- include "raftd.labels" . }}
@@ -49,14 +49,7 @@ affinity: {{ toJson . }}
 {{- end }}
 
 {{- define "raftd.jobResources" -}}
-{{- $resources := (.Values.jobs).resources | default dict -}}
-resources:
-{{- range $kind, $amounts := dict "requests" (dict "cpu" "50m" "memory" "32Mi") "limits" (dict "memory" "256Mi") }}
-{{- range $name, $amount := get $resources $kind | default dict }}
-{{- if kindIs "invalid" $amount }}{{ $_ := unset $amounts $name }}{{ else }}{{ $_ := set $amounts $name $amount }}{{ end }}
-{{- end }}
-  {{ $kind }}: {{ toJson $amounts }}
-{{- end }}
+resources: {{ toJson (.Values.jobs).resources }}
 {{- end }}
 
 {{/* -- Volumes and containers -- */}}
