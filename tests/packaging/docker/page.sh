@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the commands of docs/containers.md for one machine word for word, from top to bottom, in a copy of the tree. They use the page's own names,
-# so the test is skipped if a container or volume has one of them. host.sh and tests/packaging/kubernetes test the rest of the page.
+# so the test is skipped if a container or volume has one of them. host.sh tests the rest of the page.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/packaging/docker/common.sh
