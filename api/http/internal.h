@@ -98,6 +98,7 @@ struct api {
     bool has_replayed;                   /* The state has all entries that were known to be committed at the start. */
     uint64_t next_recheck_ms;
     struct log_limit certificate_log;
+    struct log_limit release_log; /* For peers that run too old a release. */
     struct limit_hits limit_hits[LIMIT_COUNT];
 };
 

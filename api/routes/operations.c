@@ -122,7 +122,7 @@ void operations_write_metrics(const struct api *api, const struct node_status *s
     exposition_begin(text, "raftd_operation_errors_total", "counter",
                      "Calls that have failed, as with an exception, a wrong argument or a timeout.");
     operation_stats_visit(stats, on_errors_row, text);
-    /* Labels: op, kind. The libraries report it from 0.8.0 on. */
+    /* Labels: op, kind. */
     exposition_begin(text, "raftd_operation_seconds_total", "counter",
                      "Time that the program has spent on the calls, including their reads.");
     operation_stats_visit(stats, on_time_row, text);

@@ -1,31 +1,22 @@
 #include "api/routes/handlers.h"
 
 #include "api/http/answer.h"
-#include "api/routes/redirect.h"
 
-#include <assert.h>
-
-/* The result is {"level":N}. */
-static void on_upgraded(void *context, const struct message_outcome *outcomes, size_t count) {
+static void on_level_reached(void *context, const struct problem *problem, uint32_t level) {
     struct request *request = context;
-    assert(count == 1);
-    if (outcomes[0].problem.code != PROBLEM_NONE) {
-        redirect_or_problem(request, &outcomes[0].problem);
+    if (problem->code != PROBLEM_NONE) {
+        answer_problem(request, problem);
         return;
     }
-    struct json_span level;
-    bool has_level = json_member(outcomes[0].result, "level", &level);
-    assert(has_level);
-    struct json_writer writer = {0};
+    struct json_writer writer = {};
     json_write_object_begin(&writer);
-    json_write_member_value(&writer, "level", level);
+    json_write_member_uint64(&writer, "level", level);
     json_write_member_text(&writer, "note", "no node of this cluster can go back to a raftd that does not know this level");
     json_write_object_end(&writer);
-    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON, .index = outcomes[0].id.index},
-                   &writer);
+    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
 }
 
 void upgrade_handle(struct request *request) {
     request_wait_node(request);
-    request->ticket = node_upgrade(request->api->node, request->parameters.wait, on_upgraded, request);
+    request->ticket = node_await_level(request->api->node, request->parameters.wait.timeout_ms, on_level_reached, request);
 }

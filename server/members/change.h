@@ -13,7 +13,7 @@ enum change_kind {
     CHANGE_PUT,     /* Exactly these voters and learners. */
     CHANGE_REPLACE, /* A blank node takes the place of the one that lost its disk, under its id (§3.8). */
     CHANGE_MOVE,    /* A member is found at another URL now. */
-    /* The following kinds need MEMBERS_PROFILE_LEVEL (server/node/membership/reservations.h). */
+    /* The following kinds concern profiles and unstarted members (server/node/membership/reservations.h). */
     CHANGE_RESERVE,  /* A client adds an unstarted learner. If its ID is 0, node_change draws one. */
     CHANGE_CLAIM,    /* A node takes the place of the unstarted member with its ID. */
     CHANGE_DESCRIBE, /* A member reports its name and client URLs. */
@@ -34,7 +34,7 @@ struct change {
 /* The member that any kind but PUT is about. */
 const struct members_member *change_subject(const struct change *change);
 
-/* Returns true if the change needs MEMBERS_PROFILE_LEVEL. */
+/* Returns true if the change concerns a profile or an unstarted member. */
 bool change_needs_profiles(const struct change *change);
 /* Returns true if the change edits a member's URLs, disk or profile, and leaves all IDs and roles as they are. */
 bool change_is_edit(const struct change *change);

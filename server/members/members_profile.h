@@ -1,5 +1,5 @@
 /* The optional description of a member: its name, and the URLs beside the one that other nodes call. A configuration has
- * profiles from feature level MEMBERS_PROFILE_LEVEL on. A list of URLs is one text: sorted, and separated by commas. */
+ * profiles from feature level 3 on. A list of URLs is one text: sorted, and separated by commas. */
 #ifndef RAFTD_MEMBERS_PROFILE_H
 #define RAFTD_MEMBERS_PROFILE_H
 
@@ -8,9 +8,8 @@
 #include <stdbool.h>
 
 enum {
-    MEMBERS_PROFILE_LEVEL = 3, /* The first feature level with profiles and unstarted members. */
-    MEMBERS_NAME_SIZE = 256,   /* Bytes of a name, with its NUL. */
-    MEMBERS_URLS_SIZE = 384    /* Bytes of a list of URLs, with its NUL. */
+    MEMBERS_NAME_SIZE = 256, /* Bytes of a name, with its NUL. */
+    MEMBERS_URLS_SIZE = 384  /* Bytes of a list of URLs, with its NUL. */
 };
 
 struct members_profile {

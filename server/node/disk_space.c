@@ -130,11 +130,18 @@ static bool fits(const struct node *node, uint64_t room, uint64_t bytes) {
     return room > under_way && room - under_way >= bytes;
 }
 
+/* Returns true for the entries that a new leader appends by itself, and for configurations. A full disk takes them. */
+static bool is_indispensable(const struct raft_entry *entry) {
+    struct cluster_entry known;
+    return entry->type == RAFT_NOOP || entry->type == RAFT_CONFIGURATION ||
+           (cluster_entry_is(entry) && cluster_entry_read((struct json_span){entry->data, entry->size}, &known) &&
+            known.kind == CLUSTER_ENTRY_LEVEL);
+}
+
 static bool has_command(const struct node *node, const struct raft_append_entries *append) {
     for (size_t i = 0; i < append->entry_count; i++) {
         const struct raft_entry *entry = &append->entries[i];
-        bool own = entry->type == RAFT_NOOP || entry->type == RAFT_CONFIGURATION;
-        if (!own && raft_term_at(node->core, entry->id.index) != entry->id.term) {
+        if (!is_indispensable(entry) && raft_term_at(node->core, entry->id.index) != entry->id.term) {
             return true;
         }
     }

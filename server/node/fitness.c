@@ -140,7 +140,7 @@ static bool has_worse_state(const struct fitness *fitness, bool is_leader) {
     if (is_leader || version->is_last_successor) {
         return false; /* Rule 4 of lineage.h decides, and no better state may be left. */
     }
-    return fitness_is_unconfirmed(version, UINT64_MAX) && (version->lacks_lineage || version->supports_handover);
+    return fitness_is_unconfirmed(version, UINT64_MAX);
 }
 
 bool fitness_may_lead(const struct fitness *fitness, const struct fitness_candidacy *candidacy) {

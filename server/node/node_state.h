@@ -35,6 +35,7 @@ enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
     PART(state_quota)                                                                                                      \
     PART(cluster_time)                                                                                                     \
     PART(retry_budget)                                                                                                     \
+    PART(lease_secret)                                                                                                     \
     PART(level_raise)                                                                                                      \
     PART(reads)                                                                                                            \
     PART(log_reads)                                                                                                        \

@@ -22,8 +22,8 @@ const char *message_kind_name(enum message_kind kind) {
     return names[kind];
 }
 
-/* Lists the traced writes of a request (server/node/traces.h). This goes in the query string, because an older follower
- * rejects an AppendEntries with an unknown JSON member. */
+/* Lists the traced writes of a request (server/node/traces.h). This goes in the query string, because a follower rejects
+ * an AppendEntries with an unknown JSON member. */
 static const char traced[] = "traced=";
 enum { TRACED_SIZE = sizeof traced - 1 };
 

@@ -106,7 +106,7 @@ struct message_change {
 struct message_probe {
     struct members list; /* The sender's --cluster list. */
     const char *machine; /* Owned after decoding. */
-    uint64_t level;      /* Asks which levels of the cluster the receiver knows, for the sake of this one; 0: does not. */
+    uint64_t level;      /* The sender's newest feature level. Without it, 1.2.0 does not report its own. */
 };
 
 /* A piece of a snapshot file (Figure 5.3). An empty one asks how much of the file is there already. */
@@ -202,7 +202,7 @@ struct message_probe_answer {
     raft_node_id leader;                          /* In the answer's term; 0: unknown. */
     bool restored;                                /* Founded on a backup or a survivor: takes the listed blank nodes in. */
     bool joins;                                   /* Blank, and waits to be taken in (--join). */
-    uint64_t level;          /* The newest that it knows, told only to who asks; an older program says nothing: 0. */
+    uint64_t level;                               /* The newest feature level that the node supports. */
     uint64_t founding_level; /* HOLDING: the level that the cluster begins with; 0: none (formation.c). */
     const char *machine;     /* Owned after decoding. */
 

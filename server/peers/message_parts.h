@@ -43,7 +43,7 @@ bool message_problem_read(struct json_span object, unsigned status, struct probl
 bool message_outcomes_read(struct json_span array, struct message_outcome **out_outcomes, size_t *out_count);
 /* Writes that array. Unlike message_outcome_write, which serves clients, it adds the causes. */
 void message_outcomes_write(const struct message_outcome *outcomes, size_t count, struct json_writer *writer);
-/* Writes the members "limit" and "by_prefix". A problem always has "limit", unlike that of an older node. */
+/* Writes the members "limit" and "by_prefix". */
 void message_cause_write(struct cause cause, struct json_writer *writer);
 
 #endif

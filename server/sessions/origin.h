@@ -6,7 +6,7 @@
  * So entries and messages carry it unchanged, and its bytes lie in the buffer of the message that brought it. Only the
  * applier decodes it.
  *
- * From ORIGIN_OWNER_LEVEL on, a session may have an owner. All its entries then have a key that begins with
+ * A session may have an owner. All its entries then have a key that begins with
  * ORIGIN_OWNER_LABEL and names that owner. For any other client, the session does not exist. */
 #ifndef RAFTD_ORIGIN_H
 #define RAFTD_ORIGIN_H
@@ -25,7 +25,6 @@ struct origin {
 enum { ORIGIN_KEY_WRITTEN_MAX = 2 * SESSIONS_KEY_SIZE_MAX + 2 }; /* Each character may need an escape. */
 
 #define ORIGIN_OWNER_LABEL "owner:"
-enum { ORIGIN_OWNER_LEVEL = 3 };
 
 struct origin_key {
     size_t size;

@@ -5,7 +5,7 @@
  *
  *     {"utc_ms":1767225600000,"seed":"000102030405060708090a0b0c0d0e0f","idempotency_key":"pay-7"}
  *
- * Stamps only follow the entry that raises the cluster to MACHINE_LEVEL_STAMPS, so older versions never read one. */
+ * Stamps only follow the entry that raises the cluster to MACHINE_LEVEL_STAMPS. */
 #ifndef RAFTD_SESSIONS_STAMP_H
 #define RAFTD_SESSIONS_STAMP_H
 

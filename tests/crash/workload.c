@@ -248,7 +248,6 @@ static void append(struct work *work, struct storage_write write, struct raft_en
     struct raft_entry entries[ENTRIES_MAX];
     bool fills_table = work->settings->drops_tables;
     write.entry_count = fills_table ? ENTRIES_MAX : 1 + draw(work, ENTRIES_MAX);
-    write.share_records = draw(work, 2) == 1;
     write.sequential = work->sequential;
     bool is_large = fills_table || draw(work, 8) == 0;
     for (size_t i = 0; i < write.entry_count; i++) {

@@ -116,10 +116,8 @@ static void run_responses(struct replica *replica) {
     replica->draft = draft_of(replica->state);
     while (unread.size > 0 && runner_start(&runner)) {
         runner_prepare(&runner,
-                       (struct runner_commands){.list = commands,
-                                                .count = sizeof commands / sizeof *commands,
-                                                .index = replica->index + 1,
-                                                .may_schedule = true},
+                       (struct runner_commands){
+                           .list = commands, .count = sizeof commands / sizeof *commands, .index = replica->index + 1},
                        &client);
         runner.quarantine.until_ms = 0; /* A command in quarantine would consume no input. */
     }

@@ -41,7 +41,7 @@ bool etcd_read_needs_scope(const void *state, struct json_span text);
 void etcd_write_with_scope(struct json_span text, const struct prefixes *prefixes, struct json_writer *writer);
 /* Appends a request with its caller. The result is invalid if `text` is, or if that has a scope or a caller. */
 void etcd_write_with_caller(struct json_span text, const struct etcd_caller *caller, struct json_writer *writer);
-/* Writes a request of the node itself. It has a caller only while Auth is enabled, because older nodes reject that. */
+/* Writes a request of the node itself. It has a caller only while Auth is enabled. */
 void etcd_write_as_node(const void *state, struct etcd_request request, struct json_writer *writer);
 /* Returns the bytes of a command that follow its scope or caller. */
 struct json_span etcd_skip_scope(struct json_span command);

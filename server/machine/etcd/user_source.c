@@ -53,7 +53,6 @@ static void write_with_caller(struct json_span request, struct json_span user, u
     etcd_write_with_caller(request, &(struct etcd_caller){.user = user, .revision = password_revision}, writer);
 }
 
-/* The text decides, because a leader that runs 0.5.0 sends nothing else with a forwarded command's denial. */
 static enum user_denial classify_denial(const char *reason) {
     enum { INVALID_ARGUMENT = 3, UNAUTHENTICATED = 16 };
     const struct etcd_error *denial = etcd_find_denial(reason);

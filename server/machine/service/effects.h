@@ -9,7 +9,7 @@
  *     {"base":12,"delete":["a"]}                          keys that have expired
  *     {"command":C,"base":13,"timer":"t","result":R}      the command of the timer "t", whose handler has run
  *
- * "timer" deletes its key before the other changes, also beside a refusal. It and "schedule" need MACHINE_LEVEL_TIMERS.
+ * "timer" deletes its key before the other changes, also beside a refusal.
  * "base" names the state that the effects were computed on, by the index of its last change. */
 #ifndef RAFTD_MACHINE_EFFECTS_H
 #define RAFTD_MACHINE_EFFECTS_H

@@ -7,8 +7,6 @@
 #include "server/machine/hashmap/hashmap.h"
 #include "server/machine/service/effects.h"
 
-enum { MACHINE_LEVEL_TIMERS = 7 /* Older nodes ignore "schedule" and "timer" in an entry. */ };
-
 struct service_state {
     struct hashmap map;     /* First, so that the functions of `hashmap` accept the state. */
     uint64_t changed_index; /* The last entry that had changes; 0 if there was none. */

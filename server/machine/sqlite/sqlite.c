@@ -558,7 +558,7 @@ static void set_up_process(void) {
     tzset();
 }
 
-/* A node reports no higher feature level than this (server/machine/library_level.h). */
+/* raftd rejects the library unless this is its own newest level (server/machine/plugin/machine_library.c). */
 __attribute__((visibility("default"))) const uint32_t raftd_sqlite_level = LEVEL_NEWEST;
 
 const struct machine *raftd_machine(void) {

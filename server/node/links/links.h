@@ -10,9 +10,7 @@
  *
  * A follower also checks at once if the leader closes a connection. Only if that check fails, and the leader has sent
  * nothing since, does the election begin early. The connections alone prove nothing: a running leader closes expired ones,
- * and one that is half-open outlives the leader.
- *
- * A node before 0.5.0 reports nothing, and counts as able to call every member. */
+ * and one that is half-open outlives the leader. */
 #ifndef RAFTD_LINKS_H
 #define RAFTD_LINKS_H
 

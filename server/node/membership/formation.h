@@ -38,7 +38,6 @@ struct formation {
     enum message_formation_state next_state;
     struct members founding;           /* HOLDING: the first configuration. */
     uint64_t since;                    /* HOLDING: only answers to later questions count. */
-    bool founds;                       /* This process has written it. */
     uint64_t started_ms;               /* When the node started. */
     bool is_disk_lost;                 /* A cluster has called another disk at this address: this run founds none. */
     char own_why[PROBLEM_DETAIL_SIZE]; /* What keeps this node itself out; empty: nothing. */

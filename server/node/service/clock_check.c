@@ -76,7 +76,6 @@ void clock_check_on_append(struct node *node, const struct message_request *requ
     }
     const struct clock_sample sample = {.id = request->address.from,
                                         .token = node_new_number(node),
-                                        .has_time = true,
                                         .offset_ms = (int64_t)(request->utc_ms - node->now_ms)};
     *find_slot(check, sample.id) = sample;
 }
@@ -95,7 +94,6 @@ void clock_check_on_response(struct node *node, const struct call *call, const s
     }
     *slot = (struct clock_sample){.id = call->to,
                                   .token = call->token,
-                                  .has_time = response->utc_ms != 0,
                                   .offset_ms = (int64_t)(response->utc_ms - call->sent_ms - (round_trip_ms / 2)),
                                   .is_unfit = response->is_unfit};
 }
@@ -115,7 +113,7 @@ static void collect_votes(const struct node *node, int64_t offset_ms, const raft
             const struct clock_sample sample = get_sample(check, voters[i]);
             out_votes->list[i] = (struct clock_vote){.is_fresh = sample.token >= check->fresh_token,
                                                      .is_missing = sample.token == 0,
-                                                     .ahead_ms = sample.has_time ? sample.offset_ms - offset_ms : 0};
+                                                     .ahead_ms = sample.token != 0 ? sample.offset_ms - offset_ms : 0};
         }
     }
 }

@@ -21,7 +21,6 @@
 struct clock_sample {
     raft_node_id id;
     uint64_t token;    /* The request's token, or a new one for an AppendEntries; 0 if the slot is free. */
-    bool has_time;     /* False for a release before 0.9.0. */
     int64_t offset_ms; /* The member's time of day minus this node's monotonic time. */
     bool is_unfit;
 };

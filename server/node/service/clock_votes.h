@@ -10,7 +10,7 @@ enum { CLOCK_TOLERANCE_MS = 60000 /* Clocks that differ by no more than this agr
 struct clock_vote {
     bool is_fresh;    /* The voter has responded since the leader's clock last stepped. */
     bool is_missing;  /* The leader has no sample of it. */
-    int64_t ahead_ms; /* Its time minus the leader's; 0 if it has sent none, like a release before 0.9.0. */
+    int64_t ahead_ms; /* Its time minus the leader's; 0 if it is missing. */
 };
 
 /* One vote for each voter of a configuration. The leader's own is fresh, and 0 ms ahead. */

@@ -67,10 +67,8 @@ void service_batch_prepare(struct service_batch *batch, struct runner *runner) {
     do {
         const size_t count = count_runnable(batch);
         if (count > 0) {
-            const struct runner_commands commands = {.list = batch->commands + batch->prepared,
-                                                     .count = count,
-                                                     .index = batch->first_index + batch->prepared,
-                                                     .may_schedule = batch->may_schedule};
+            const struct runner_commands commands = {
+                .list = batch->commands + batch->prepared, .count = count, .index = batch->first_index + batch->prepared};
             runner_prepare(runner, commands, &client);
         } else {
             finish_line(batch, &(struct effects){0});

@@ -18,7 +18,6 @@ struct service_batch {
     raft_index first_index;
     uint64_t time_ms;
     uint64_t quota_bytes; /* A draft of this size must not grow. */
-    bool may_schedule;
 
     struct service_batch_line *lines; /* Owned. */
     size_t count;

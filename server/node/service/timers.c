@@ -273,15 +273,12 @@ void timers_prepare(struct timer_round *round, struct runner *runner) {
     if (!runner->features.runs_timers) {
         for (; round->done < round->count; round->done++) {
             problem_set(add_problem(round), PROBLEM_INVALID_COMMAND, false,
-                        "the program cannot run timers: give it the library of raftd 0.8.0 or later");
+                        "the program cannot run timers: its response to hello lacks \"timers\":true");
         }
         return;
     }
-    const struct runner_commands commands = {.list = round->commands,
-                                             .timers = round->pairs,
-                                             .count = round->count,
-                                             .index = batch->first_index,
-                                             .may_schedule = batch->may_schedule};
+    const struct runner_commands commands = {
+        .list = round->commands, .timers = round->pairs, .count = round->count, .index = batch->first_index};
     const struct runner_client client = {
         .draft = batch->draft, .on_outcome = on_outcome, .context = round, .is_dropping = &round->is_dropping};
     runner_prepare(runner, commands, &client);

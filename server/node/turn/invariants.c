@@ -65,7 +65,7 @@ const char *node_find_leftover(const struct node *node) {
         return "a read of the log";
     }
     if (node->leader_transfer->requests.count > 0 || node->member_requests->requests.count > 0 ||
-        node->snapshot_requests->list.count > 0) {
+        node->snapshot_requests->list.count > 0 || node->level_raise->waits.count > 0) {
         return "an operator's request";
     }
     if (node->snapshot_receipt->count > 0 || node->snapshot_receipt->storing > 0 ||

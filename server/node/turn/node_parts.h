@@ -6,6 +6,7 @@
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/forwards.h"
 #include "server/node/streams/key_streams.h"
+#include "server/node/clients/lease_secret.h"
 #include "server/node/clients/level_raise.h"
 #include "server/node/clients/log_reads.h"
 #include "server/node/clients/proposals.h"

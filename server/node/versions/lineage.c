@@ -69,10 +69,6 @@ static raft_index limit_to_confirmed(const struct node *node, raft_index index) 
     return is_unconfirmed(node, index) ? node->lineage->record.unconfirmed_at - 1 : index;
 }
 
-static bool supports_handover(const struct node *node) {
-    return cluster_level_newest(node) >= CLUSTER_LEVEL_HANDOVER;
-}
-
 static bool is_below_floor(const struct node *node, raft_index floor) {
     return floor > node->applier.applied.index && floor > node->applier.pause_at;
 }
@@ -147,7 +143,6 @@ static void record_facts(struct node *node) {
         .unconfirmed_at = lineage->record.unconfirmed_at,
         .last_command = lineage->last_command,
         .awaits_disk = must_await_disk(node),
-        .supports_handover = supports_handover(node),
         .has_decided_leader = has_leader && lineage->offered_term == raft_current_term(node->core),
         .has_undecided_leader = has_leader && lineage->undecided_term == raft_current_term(node->core),
         .is_last_successor = node->core != NULL && is_last_successor(node),
@@ -284,7 +279,7 @@ bool lineage_start(struct node *node, struct storage_message *out_message) {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
                           "the version that first applied the log is not recorded: assuming %s", lineage->version);
     }
-    if (has_changed(node) || lacks_lineage(node) || (is_unconfirmed(node, UINT64_MAX) && supports_handover(node))) {
+    if (has_changed(node) || lacks_lineage(node) || is_unconfirmed(node, UINT64_MAX)) {
         suspend(node, "it needs the cluster's state");
     } else if (has_version(node)) {
         const raft_index first = lineage->record.unconfirmed_at;
@@ -460,7 +455,7 @@ void lineage_adopt(struct node *node, raft_term term, bool is_repair) {
 static bool is_sealed(const struct node *node) {
     const raft_index applied = node->applier.applied.index;
     if (fitness_is_suspended(&node->fitness)) {
-        return supports_handover(node) && !lacks_state(node) && !is_unconfirmed(node, applied);
+        return !lacks_state(node) && !is_unconfirmed(node, applied);
     }
     return node->handover->is_active && node->handover->sealed == applied;
 }

@@ -134,8 +134,10 @@ static void end_propose(struct node *node, const struct fake_call *call) {
 
 static void end(struct node *node, struct fake_call *call) {
     call->answered = true;
-    if (call->kind == FAKE_PROPOSE || call->kind == FAKE_CHANGE_SESSION || call->kind == FAKE_UPGRADE) {
+    if (call->kind == FAKE_PROPOSE || call->kind == FAKE_CHANGE_SESSION) {
         end_propose(node, call);
+    } else if (call->kind == FAKE_AWAIT_LEVEL) {
+        call->level_done(call->context, &node->problem, node->status.level);
     } else if (call->kind == FAKE_QUERY || call->kind == FAKE_READ_SESSION) {
         struct json_writer writer = {0};
         bool asks = call->kind != FAKE_QUERY || call->sizes[0] > 0;
@@ -292,10 +294,9 @@ uint64_t node_queued_bytes_max(const struct node *node) {
     return node->queued_bytes_max != 0 ? node->queued_bytes_max : UINT64_C(128) << 20;
 }
 
-uint64_t node_upgrade(struct node *node, struct node_wait wait, node_propose_done done, void *context) {
-    struct fake_call *call = add_waiting(node, FAKE_UPGRADE, wait, context);
-    call->count = 1;
-    call->propose_done = done;
+uint64_t node_await_level(struct node *node, uint32_t timeout_ms, node_level_done done, void *context) {
+    struct fake_call *call = add_waiting(node, FAKE_AWAIT_LEVEL, (struct node_wait){.timeout_ms = timeout_ms}, context);
+    call->level_done = done;
     return call->ticket;
 }
 

@@ -10,7 +10,7 @@
 enum fake_call_kind {
     FAKE_PROPOSE,
     FAKE_CHANGE_SESSION,
-    FAKE_UPGRADE,
+    FAKE_AWAIT_LEVEL,
     FAKE_QUERY,
     FAKE_READ_SESSION,
     FAKE_LOG,
@@ -47,6 +47,7 @@ struct fake_call {
     enum message_kind message;
     void *context;
     node_propose_done propose_done;
+    node_level_done level_done;
     node_query_done query_done;
     node_log_done log_done;
     node_transfer_done transfer_done;

@@ -5,14 +5,13 @@
 
 START_TEST(response_has_level_and_downgrade_warning) {
     struct harness *harness = harness_begin();
-    harness->node->result = "{\"level\":1}";
+    harness->node->status.level = 1;
     struct reply reply = post(harness, "/v1/upgrade?timeout=250ms&forward=false", NULL);
     check_reply(&reply, 200,
                 "{\"level\":1,\"note\":\"no node of this cluster can go back to a raftd that does not know this level\"}");
     const struct fake_call *call = fake_node_last(harness->node);
-    ck_assert_int_eq(call->kind, FAKE_UPGRADE);
+    ck_assert_int_eq(call->kind, FAKE_AWAIT_LEVEL);
     ck_assert_uint_eq(call->timeout_ms, 250);
-    ck_assert(!call->forward);
     harness_end(harness);
 }
 END_TEST

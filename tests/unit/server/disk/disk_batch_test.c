@@ -130,7 +130,6 @@ START_TEST(queued_writes_are_merged_up_to_the_step_size) {
         writes[i] = make_write(&entries[i], 1 + i, 1);
         writes[i].next = i + 1 < 20 ? &writes[i + 1] : NULL;
         writes[i].write.commit_index = i;
-        writes[i].write.share_records = i > 0;
         writes[i].write.sequential = i > 0;
     }
     size_t length = disk_batch_length(&batches, writes);
@@ -139,7 +138,7 @@ START_TEST(queued_writes_are_merged_up_to_the_step_size) {
     ck_assert_uint_eq(storage.count, 1);
     ck_assert_uint_eq(storage.steps[0].entry_count, length);
     ck_assert_uint_eq(storage.steps[0].commit_index, length - 1);
-    ck_assert(storage.steps[0].share_records && storage.steps[0].sequential);
+    ck_assert(storage.steps[0].sequential);
     /* A large write is not merged, and a truncation starts a new batch. */
     writes[1].bytes = DISK_BATCH_BYTES_MAX;
     ck_assert_uint_eq(disk_batch_length(&batches, writes), 1);

@@ -139,17 +139,14 @@ static void fill_with_commands(struct batch *batch, struct storage_write write, 
     batch_fill(batch, &write, &before, &after, (struct record_newest_write){.number = 2});
 }
 
-/* Releases before feature level 1 cannot read a shared record. Its size is limited because a read of one entry reads all.
- */
-START_TEST(entries_share_a_record_of_up_to_64_kib_if_the_write_allows_it) {
+/* The size is limited because a read of one entry reads all. */
+START_TEST(entries_share_a_record_of_up_to_64_kib) {
     struct batch *batch = batch_create();
     const uint32_t overhead = (uint32_t)record_run_room(&(struct raft_entry){.size = 0});
     const uint32_t half = (32 << 10) - overhead;
-    fill_with_commands(batch, (struct storage_write){.share_records = false}, 10, 10);
-    expect(batch, "e1= e2= w= ");
-    fill_with_commands(batch, (struct storage_write){.share_records = true}, half, half);
+    fill_with_commands(batch, (struct storage_write){}, half, half);
     expect(batch, "e2= w= ");
-    fill_with_commands(batch, (struct storage_write){.share_records = true}, half, half + 1);
+    fill_with_commands(batch, (struct storage_write){}, half, half + 1);
     expect(batch, "e1= e2= w= ");
     batch_destroy(batch);
 }
@@ -181,7 +178,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_replacement_deletes_what_would_look_like_entries_of_the_new_log);
     tcase_add_test(tcase, memory_of_a_large_batch_is_given_back_with_the_next);
     tcase_add_test(tcase, destroying_nothing_does_nothing);
-    tcase_add_test(tcase, entries_share_a_record_of_up_to_64_kib_if_the_write_allows_it);
+    tcase_add_test(tcase, entries_share_a_record_of_up_to_64_kib);
     tcase_add_test(tcase, only_an_entry_that_can_be_packed_gets_the_packed_version);
 }
 

@@ -17,11 +17,8 @@ static void create_store(void) {
         for (size_t i = 0; i < RECORD_ENTRIES; i++) {
             entries[i] = (struct raft_entry){.id = {first + i, 1}, .type = RAFT_COMMAND, .size = 2, .data = "{}"};
         }
-        const struct storage_write write = {.entries = entries,
-                                            .entry_count = RECORD_ENTRIES,
-                                            .share_records = true,
-                                            .hard_state_changed = true,
-                                            .hard_state = {.term = 1}};
+        const struct storage_write write = {
+            .entries = entries, .entry_count = RECORD_ENTRIES, .hard_state_changed = true, .hard_state = {.term = 1}};
         ck_assert_int_eq(storage_write(storage, &write, NULL), STORAGE_OK);
     }
     storage_close(storage);

@@ -69,7 +69,6 @@ static void random_write(struct storage *disk, struct storage *memory, uint64_t 
         next = write.truncate_from;
     }
     write.entry_count = random_below(seed, 20);
-    write.share_records = random_below(seed, 2) == 1;
     for (size_t i = 0; i < write.entry_count; i++) {
         entries[i] = (struct raft_entry){.id = {.index = next + i, .term = write.hard_state.term},
                                          .type = (enum raft_entry_type)(1 + random_below(seed, 3)),

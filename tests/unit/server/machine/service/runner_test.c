@@ -7,7 +7,7 @@
 
 #define DONE "{\"result\":1}"
 #define EXIT "{\"exit\":true}"
-#define MAY  "\"may_reverse\":true,\"may_schedule\":false,"
+#define MAY  "\"may_reverse\":true,\"may_schedule\":true,"
 
 static const struct machine *machine;
 static void *state;
