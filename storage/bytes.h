@@ -8,9 +8,7 @@
 #include <string.h>
 
 static inline void bytes_put_u16(void *to, uint16_t value) {
-    uint8_t *at = to;
-    at[0] = (uint8_t)(value >> 8);
-    at[1] = (uint8_t)value;
+    memcpy(to, &(uint16_t){htobe16(value)}, sizeof value);
 }
 
 static inline void bytes_put_u32(void *to, uint32_t value) {
@@ -22,30 +20,31 @@ static inline void bytes_put_u64(void *to, uint64_t value) {
 }
 
 static inline uint16_t bytes_get_u16(const void *from) {
-    const uint8_t *at = from;
-    return (uint16_t)(at[0] << 8 | at[1]);
+    uint16_t value;
+    memcpy(&value, from, sizeof value);
+    return be16toh(value);
 }
 
 static inline uint32_t bytes_get_u32(const void *from) {
-    const uint8_t *at = from;
-    return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
+    uint32_t value;
+    memcpy(&value, from, sizeof value);
+    return be32toh(value);
 }
 
 static inline uint64_t bytes_get_u64(const void *from) {
-    const uint8_t *at = from;
-    return (uint64_t)bytes_get_u32(at) << 32 | bytes_get_u32(at + 4);
+    uint64_t value;
+    memcpy(&value, from, sizeof value);
+    return be64toh(value);
 }
 
 static inline void bytes_put_u32_little(void *to, uint32_t value) {
-    uint8_t *at = to;
-    for (int i = 0; i < 4; i++) {
-        at[i] = (uint8_t)(value >> (8 * i));
-    }
+    memcpy(to, &(uint32_t){htole32(value)}, sizeof value);
 }
 
 static inline uint32_t bytes_get_u32_little(const void *from) {
-    const uint8_t *at = from;
-    return (uint32_t)at[3] << 24 | (uint32_t)at[2] << 16 | (uint32_t)at[1] << 8 | at[0];
+    uint32_t value;
+    memcpy(&value, from, sizeof value);
+    return le32toh(value);
 }
 
 #endif
