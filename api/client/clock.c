@@ -3,6 +3,7 @@
 #include "server/base/now.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -12,7 +13,8 @@ uint64_t clock_ms(void) {
 }
 
 uint64_t clock_after(uint64_t now_ms, uint64_t milliseconds) {
-    return now_ms > UINT64_MAX - milliseconds ? UINT64_MAX : now_ms + milliseconds;
+    uint64_t after_ms;
+    return ckd_add(&after_ms, now_ms, milliseconds) ? UINT64_MAX : after_ms;
 }
 
 void clock_random(void *bytes, size_t size) {

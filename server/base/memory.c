@@ -2,7 +2,7 @@
 
 #include "server/base/fatal_message.h"
 
-#include <stdint.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 static void *checked(void *memory, size_t size) {
@@ -44,13 +44,16 @@ void *memory_grow(void *array, size_t *capacity, size_t needed, size_t element_s
     }
     size_t grown = *capacity == 0 ? 8 : *capacity;
     while (grown < needed) {
-        if (grown > SIZE_MAX / 2 / element_size) {
-            checked(NULL, needed);
+        if (ckd_mul(&grown, grown, 2)) {
+            checked(nullptr, needed);
         }
-        grown *= 2;
+    }
+    size_t size;
+    if (ckd_mul(&size, grown, element_size)) {
+        checked(nullptr, needed);
     }
     *capacity = grown;
-    return memory_realloc(array, grown * element_size);
+    return memory_realloc(array, size);
 }
 
 bool memory_rest_is_zero(const void *given, size_t known, size_t size) {

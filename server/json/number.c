@@ -11,6 +11,7 @@
 #include "server/json/json.h"
 
 #include <assert.h>
+#include <stdckdint.h>
 
 #include "server/json/word.h"
 
@@ -136,7 +137,7 @@ bool json_number_uint64(struct json_span number, uint64_t maximum, uint64_t *out
     uint64_t value = 0;
     for (size_t i = 0; i < number.size; i++) {
         unsigned digit = (unsigned)number.data[i] - '0';
-        if (digit > 9 || __builtin_mul_overflow(value, 10, &value) || __builtin_add_overflow(value, digit, &value))
+        if (digit > 9 || ckd_mul(&value, value, 10) || ckd_add(&value, value, digit))
             return false;
     }
     if (number.size == 0 || value > maximum)

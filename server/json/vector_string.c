@@ -8,6 +8,8 @@
 #include "server/json/utf8.h"
 #include "server/json/vector_block.h"
 
+#include <stdckdint.h>
+
 #if defined(VECTOR_TARGET)
 
 /* -- UTF-8 --------------------------------------------------------------------------------------------------------------
@@ -95,7 +97,7 @@ static inline uint64_t find_escaped(uint64_t backslashes, uint64_t *io_carry) {
     /* Adding its first bit clears a run. That leaves the runs that start at an even position, in which the odd bytes are
      * escaped, and sets the bit after each other run. */
     uint64_t even_runs = 0;
-    *io_carry = __builtin_add_overflow(backslashes, backslashes & ~followers & ~even, &even_runs);
+    *io_carry = ckd_add(&even_runs, backslashes, backslashes & ~followers & ~even);
     return (even ^ even_runs << 1) & followers;
 }
 

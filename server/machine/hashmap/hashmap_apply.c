@@ -2,6 +2,7 @@
 #include "server/machine/hashmap/hashmap.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 static const struct pair *find_pair(const struct hashmap *map, const struct operation_text *key) {
@@ -146,10 +147,10 @@ static const char *compute_sum(const struct hashmap *map, const struct hashmap_c
                      "Content-Type: application/json"
                    : "add needs a key that is absent, or holds a whole number of 64 bits written in digits alone";
     }
-    if (command->by > 0 ? number > INT64_MAX - command->by : number < INT64_MIN - command->by) {
+    if (ckd_add(&number, number, command->by)) {
         return "the sum would leave the range from -9223372036854775808 to 9223372036854775807";
     }
-    out_sum->size = (size_t)snprintf(out_sum->text, sizeof out_sum->text, "%" PRId64, number + command->by);
+    out_sum->size = (size_t)snprintf(out_sum->text, sizeof out_sum->text, "%" PRId64, number);
     return NULL;
 }
 
