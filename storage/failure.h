@@ -15,6 +15,9 @@
 /* Of what is not there at all: it may lie on a volume of its own, and then nothing is damaged. */
 #define FAILURE_MISSING "is missing (is its volume mounted?)"
 
+/* The last sentence of a message about a damaged backup. PowerShell's >, docker exec -t and ssh -t treat it as text. */
+#define FAILURE_SHELL "A shell or terminal can damage a backup: use `snapshot save FILE`"
+
 /* Writes the sentence into `out_message` (NULL: nowhere), control characters replaced, and answers `error`. */
 enum storage_error failure_tell(struct storage_message *out_message, enum storage_error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -6,7 +6,7 @@
 #include "server/sessions/sessions.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
-#include "storage/snapshot/shell_damage.h"
+#include "storage/failure.h"
 #include "storage/snapshot/snapshot_envelope.h"
 #include "storage/snapshot/snapshot_format.h"
 #include "storage/snapshot/sqlite_file.h"
@@ -60,7 +60,7 @@ static const char *describe_unknown_format(const char head[SNAPSHOT_FORMAT_HEAD]
     static char why[64];
     const char *unpacker = snapshot_format_unpacker(head);
     snprintf(why, sizeof why, "is compressed: unpack it first, with %s", unpacker != NULL ? unpacker : "");
-    return unpacker != NULL ? why : "is not a backup";
+    return unpacker != NULL ? why : "is not a backup. " FAILURE_SHELL;
 }
 
 /* Checks the header and the checksum. Returns NULL, or the error. */
@@ -68,7 +68,7 @@ static const char *check_file(FILE *file, struct backup *backup) {
     char head[SNAPSHOT_FORMAT_HEAD] = "", end[SNAPSHOT_FORMAT_END];
     uint32_t crc;
     if (fread(head, 1, sizeof head, file) != sizeof head && snapshot_format_unpacker(head) == NULL) {
-        return ferror(file) ? describe_read_error() : "is not a backup: it is too short";
+        return ferror(file) ? describe_read_error() : "is not a backup: it is too short. " FAILURE_SHELL;
     }
     switch (snapshot_format_parse_head(head, &backup->head)) {
     case SNAPSHOT_FORMAT_OK:
@@ -78,14 +78,14 @@ static const char *check_file(FILE *file, struct backup *backup) {
     case SNAPSHOT_FORMAT_MAGIC:
         return describe_unknown_format(head);
     case SNAPSHOT_FORMAT_VALUE:
-        return "has a damaged header";
+        return "has a damaged header. " FAILURE_SHELL;
     }
     rewind(file);
     if (!compute_checksum(file, backup, &crc, end)) {
         return describe_read_error();
     }
     if (backup->bytes < SNAPSHOT_FORMAT_MIN || crc != bytes_get_u32(end)) {
-        return "is cut off or damaged; use another one";
+        return "is cut off or damaged; use another one. " FAILURE_SHELL;
     }
     return NULL;
 }
@@ -162,8 +162,7 @@ static const char *check_etcd_file(const char *path, struct backup *backup) {
 /* Checks a file in raftd's format. Returns NULL, or the error. */
 static const char *check_raftd_file(const char *path, struct backup *backup) {
     if (sqlite_file_is_database(path)) {
-        return shell_damage_explain(
-            path, "is an SQLite database, which only `raftd --machine sqlite --restore FILE` checks and restores");
+        return "is an SQLite database, which only `raftd --machine sqlite --restore FILE` checks and restores";
     }
     struct stat info;
     if (stat(path, &info) == 0 && !S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode)) { /* Opening a pipe would block. */
@@ -175,7 +174,7 @@ static const char *check_raftd_file(const char *path, struct backup *backup) {
     }
     const char *error = check_file(file, backup);
     fclose(file);
-    return error != NULL ? shell_damage_explain(path, error) : check_contents(path, backup);
+    return error != NULL ? error : check_contents(path, backup);
 }
 
 const char *backup_file_open(const char *path, struct backup *out_backup) {

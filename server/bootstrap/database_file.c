@@ -4,7 +4,6 @@
 #include "server/base/fail.h"
 #include "server/machine/registry.h"
 #include "server/node/applier.h"
-#include "storage/snapshot/shell_damage.h"
 #include "storage/snapshot/sqlite_file.h"
 
 #include <errno.h>
@@ -49,7 +48,7 @@ static bool load(const char *path, FILE *file, const struct machine *machine, vo
     struct json_writer why = {0};
     bool loaded = machine->restore(state, (struct machine_input){read_file, file}, applier_output(&why));
     json_write_bytes(&why, "", 1); /* Terminates the text. */
-    loaded = loaded || fail(out_message, "%s", shell_damage_explain(path, why.data));
+    loaded = loaded || fail(out_message, "%s", why.data);
     json_writer_discard(&why);
     return check_complete(path, file, &status, out_message) && loaded; /* An incomplete file may seem damaged. */
 }

@@ -15,7 +15,6 @@
 #include "storage/directory.h"
 #include "storage/failure.h"
 #include "storage/file.h"
-#include "storage/snapshot/shell_damage.h"
 #include "storage/snapshot/snapshot_format.h"
 
 #include <errno.h>
@@ -487,14 +486,15 @@ static bool hash_database(struct snapshot_blob *file, uint64_t size, const struc
     return done == size;
 }
 
-static bool verify_hash(const char *path, struct snapshot_blob *file, const struct etcd_import_options *options,
+static bool verify_hash(struct snapshot_blob *file, const struct etcd_import_options *options,
                         struct storage_message *out_message) {
     char recorded[ETCD_HASH_SIZE];
     char computed[ETCD_HASH_SIZE];
     if (file->size % SECTOR_BYTES != ETCD_HASH_SIZE) {
-        const char *cause = "does not end with the checksum of an etcd snapshot. It is cut off, or it is member/snap/db "
-                            "of a data directory of etcd, which can lack the last writes. " SAVE_ADVICE;
-        failure_tell(out_message, STORAGE_DAMAGED, "%s", shell_damage_explain(path, cause));
+        failure_tell(
+            out_message, STORAGE_DAMAGED,
+            "does not end with the checksum of an etcd snapshot. It is cut off, a shell or terminal has damaged it, "
+            "or it is member/snap/db of a data directory of etcd, which can lack the last writes. " SAVE_ADVICE);
         return false;
     }
     uint64_t size = file->size - ETCD_HASH_SIZE;
@@ -521,7 +521,7 @@ static struct etcd_import *import_path(const char *path, bool has_hash, const st
         return NULL;
     }
     struct etcd_import *import = NULL;
-    if (!has_hash || verify_hash(path, file, options, out_message)) {
+    if (!has_hash || verify_hash(file, options, out_message)) {
         import = read_database(file, file->size - (has_hash ? ETCD_HASH_SIZE : 0), !has_hash, options, out_message);
     }
     file->operations->close_blob(file);

@@ -5,7 +5,6 @@
 #include "storage/directory.h"
 #include "storage/failure.h"
 #include "storage/start_progress.h"
-#include "storage/snapshot/shell_damage.h"
 #include "storage/snapshot/snapshot_envelope.h"
 
 #include "server/base/fatal_message.h"
@@ -99,10 +98,7 @@ static struct snapshot_blob *unwrap(struct snapshot_blob *blob) {
 
 static enum storage_error open_backup(const char *path, enum snapshot_versions versions, struct snapshot_file **out_file,
                                       struct storage_message *out_message) {
-    enum storage_error error =
-        open_blob(unwrap(snapshot_files_open_path(path)), path, NULL, versions, out_file, out_message);
-    const char *cause = error == STORAGE_DAMAGED ? shell_damage_explain(path, NULL) : NULL;
-    return cause != NULL ? failure_tell(out_message, error, "%.200s %s", path, cause) : error;
+    return open_blob(unwrap(snapshot_files_open_path(path)), path, nullptr, versions, out_file, out_message);
 }
 
 enum storage_error snapshot_file_open_path(const char *path, struct snapshot_file **out_file,

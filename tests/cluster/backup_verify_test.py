@@ -67,20 +67,16 @@ class BackupVerifyTest(ClusterTest):
         ours = self.save("etcd", {"put": {"key": "YQ==", "value": base64.b64encode(b"one\ntwo\r\n\xff").decode()}})
         lines = self.node.ask("POST", "/v3/maintenance/snapshot", "{}").body.splitlines()
         for backup in ours, b"".join(base64.b64decode(json.loads(line)["result"]["blob"]) for line in lines):
-            cases = [(b"\xff\xfe" + backup.decode("cp437").encode("utf-16-le"), "converted to text"),
-                     (backup.decode("cp437").encode("utf-8-sig"), "converted to text"),
-                     ((backup[:40] + b"\xff" + backup[41:]).decode(errors="replace").encode(), "converted to text"),
-                     (backup.replace(b"\n", b"\r\n"), "line ends"), (backup.replace(b"\0", b""), "zero bytes"),
-                     (b"Welcome\n" + backup, "text precedes"), (backup + b"a warning\n", "or follows"),
-                     (backup[:-40], ""), (b"tar\0\n" + backup, ""), (("SELECT 1;\r\n" * 50).encode("utf-16"), "")]
-            for number, (content, cause) in enumerate(cases):
+            cases = [b"\xff\xfe" + backup.decode("cp437").encode("utf-16-le"), backup.decode("cp437").encode("utf-8-sig"),
+                     (backup[:40] + b"\xff" + backup[41:]).decode(errors="replace").encode(), backup.replace(b"\n", b"\r\n"),
+                     backup.replace(b"\0", b""), b"Welcome\n" + backup, backup + b"a warning\n"]
+            for number, content in enumerate(cases):
                 with self.subTest(number, is_ours=backup is ours):
                     error = self.verify(content, code=FAILED)[1]
                     node = run_raftd("--machine", "etcd", "--restore", self.path, "--data-dir", self.path + ".data")
                     self.assertEqual(node.returncode, 1)
                     for text in error, node.stderr:
-                        self.assertEqual("damaged by a shell" in text, bool(cause), text)
-                        self.assertIn(cause, text)
+                        self.assertIn("shell or terminal", text)
 
     def test_state_of_a_custom_state_machine_is_not_loaded(self):
         backup = self.save(COUNTER, 5)

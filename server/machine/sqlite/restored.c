@@ -100,7 +100,9 @@ bool restored_prepare(struct image *image, struct text *why) {
     if (code == SQLITE_OK) {
         check_tables(&connection, why);
     } else if (code == SQLITE_CORRUPT) {
-        text_say(why, "the database is cut off or damaged. Run PRAGMA integrity_check and .recover in sqlite3");
+        text_say(
+            why,
+            "the database is cut off or damaged, perhaps by a shell or terminal. Copy it again, or run PRAGMA integrity_check and .recover in sqlite3");
     } else {
         text_format(why, "%.140s. If PRAGMA integrity_check finds no damage, remove that from the schema in a copy",
                     connection_why(&connection));
