@@ -1,6 +1,5 @@
 #include "server/replies/findings.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,7 +26,7 @@ static void print_problem(const cJSON *finding, FILE *out) {
 }
 
 /* Prints a step from the current column on, and its further lines at `indent`. The command has a line of its own, so that
- * it can be copied. */
+ * it can be copied. So has the remark, since an interactive zsh does not ignore a pasted one. */
 static void print_step(const cJSON *step, int indent, FILE *out) {
     const char *words = response_json_text(step, "words");
     const char *command = response_json_text(step, "command");
@@ -47,8 +46,8 @@ static void print_step(const cJSON *step, int indent, FILE *out) {
 
 /* Prints the steps from the current column on, which is `indent`. Several steps get numbers. */
 static void print_steps(const cJSON *steps, int indent, FILE *out) {
-    if (cJSON_GetArraySize(steps) == 1) {
-        print_step(steps->child, indent, out);
+    if (cJSON_GetArraySize(steps) <= 1) {
+        print_step(cJSON_GetArrayItem(steps, 0), indent, out);
         return;
     }
     const cJSON *step;
@@ -60,25 +59,11 @@ static void print_steps(const cJSON *steps, int indent, FILE *out) {
     }
 }
 
-/* Prints the cause and the cure. The remark gets its own line, since an interactive zsh does not ignore a pasted one. */
+/* Prints the cause and the cure. */
 static void print_short_finding(const cJSON *finding, FILE *out) {
-    const cJSON *steps = response_json_array(finding, "steps");
     print_problem(finding, out);
     fprintf(out, "\n%*s", SHORT_INDENT, "");
-    if (cJSON_GetArraySize(steps) > 0) { /* A node before 0.7.0 sends none. */
-        print_steps(steps, SHORT_INDENT, out);
-        return;
-    }
-    const char *advice = response_json_text(finding, "command");
-    const char *remark = strstr(advice, "   # ");
-    char *command = remark != NULL ? strndup(advice, (size_t)(remark - advice)) : NULL;
-    response_json_print(command != NULL ? command : advice, out);
-    if (command != NULL) {
-        fputs("\n      ", out);
-        response_json_print(remark, out);
-    }
-    fputc('\n', out);
-    free(command);
+    print_steps(response_json_array(finding, "steps"), SHORT_INDENT, out);
 }
 
 /* Prints a finding. Those in `outage`, which may be NULL, that belong to it become further lines of its evidence. */

@@ -54,11 +54,11 @@ END_TEST
 
 START_TEST(short_form_has_one_cause_and_its_cure) {
     form = FINDINGS_SHORT;
-    char *text = told(
-        "{\"healthy\":false,\"findings\":["
-        "{\"severity\":\"problem\",\"code\":\"no_leader\",\"problem\":\"a\",\"evidence\":\"b\",\"command\":\"c   # d\"},"
-        "{\"code\":\"lost_disk\",\"problem\":\"e\",\"evidence\":\"f\",\"command\":\"g\"},"
-        "{\"code\":\"refused\",\"problem\":\"h\",\"evidence\":\"i\",\"command\":\"j\"}]}");
+    char *text = told("{\"healthy\":false,\"findings\":["
+                      "{\"severity\":\"problem\",\"code\":\"no_leader\",\"problem\":\"a\",\"evidence\":\"b\","
+                      "\"steps\":[{\"command\":\"c\",\"remark\":\"d\"}]},"
+                      "{\"code\":\"lost_disk\",\"problem\":\"e\",\"evidence\":\"f\",\"steps\":[{\"command\":\"g\"}]},"
+                      "{\"code\":\"refused\",\"problem\":\"h\",\"evidence\":\"i\",\"steps\":[{\"command\":\"j\"}]}]}");
     form = FINDINGS_FULL;
     ck_assert_str_eq(text,
                      "PROBLEM  a\n         c\n         # d\nHINT     h\n         j\n(--evidence shows the details)\n");
