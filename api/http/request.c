@@ -423,14 +423,6 @@ bool request_check_json_encoding(struct request *request) {
         answer_problem_with(request, &problem, "offset", 0);
         return false;
     }
-    const char *foreign = text_encoding_detect_wide(body->data, body->size);
-    if (foreign != NULL) {
-        bool marked = body->data[0] == '\0' || (body->data[0] & 0x80) != 0;
-        struct problem problem;
-        problem_set(&problem, PROBLEM_BAD_JSON, false, "the body is %s text; send the JSON as UTF-8", foreign);
-        answer_problem_with(request, &problem, "offset", marked ? 0 : 1);
-        return false;
-    }
     memset(body->data, ' ', text_encoding_bom_size(body->data, body->size)); /* Offsets stay those of what was sent. */
     return true;
 }

@@ -136,8 +136,8 @@ bool request_is_inside(const struct request *request);
 /* Returns a member's URL for the client of this request: `url` if request_is_inside or if `client_url` is NULL, and
  * otherwise `client_url`. With separate ports, `url` serves no clients, so an unknown client URL is returned as "". */
 const char *request_member_url(const struct request *request, const char *url, const char *client_url);
-/* Replaces a byte order mark with spaces. If the body is UTF-16, as PowerShell writes it, or is compressed, responds with
- * an error and returns false. Only the handlers of ROUTE_MESSAGE need to call it. */
+/* Replaces a byte order mark with spaces. If the body is compressed, responds with an error and returns false.
+ * Only the handlers of ROUTE_MESSAGE need to call it. */
 bool request_check_json_encoding(struct request *request);
 /* Returns the bytes of the body, which the caller must free. */
 char *request_take_bytes(struct request *request);

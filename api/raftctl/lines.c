@@ -23,10 +23,6 @@ bool lines_next(struct lines *lines, const char **out_line, size_t *out_size) {
         const char *line = lines->line, *end = line + got;
         lines->number++;
         lines->read += (uint64_t)got;
-        lines->foreign = lines->number == 1 ? text_encoding_detect_wide(line, (size_t)got) : NULL;
-        if (lines->foreign != NULL) {
-            return false;
-        }
         line += text_encoding_bom_size(line, (size_t)got);
         while (line < end && json_is_white(*line)) {
             line++;
@@ -44,10 +40,8 @@ bool lines_next(struct lines *lines, const char **out_line, size_t *out_size) {
 }
 
 bool lines_close(struct lines *lines) {
-    bool well = ferror(lines->file) == 0 && lines->foreign == NULL;
-    if (lines->foreign != NULL) {
-        fprintf(stderr, "raftctl: %s is %s text; save it as UTF-8\n", lines->name, lines->foreign);
-    } else if (!well) {
+    bool well = ferror(lines->file) == 0;
+    if (!well) {
         fprintf(stderr, "raftctl: %s cannot be read to its end\n", lines->name);
     }
     free(lines->line);

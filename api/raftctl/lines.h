@@ -12,7 +12,6 @@ struct lines {
     const char *name; /* For messages. Borrowed. */
     char *line;       /* Owned by getline. */
     size_t capacity;
-    const char *foreign;  /* What it is written in when that is not UTF-8. */
     uint64_t number;      /* Of the line that was read last, from 1. */
     uint64_t read, total; /* Bytes; a total of 0: not known. */
 };

@@ -277,6 +277,14 @@ static bool is_joined(const struct buffer *body, size_t *out_offset) {
            json_has_second_value(body->data, body->size, *out_offset);
 }
 
+/* Returns true if the first character has a zero byte, which no text in UTF-8 has. Bytes of other characters could then be
+ * mistaken for line ends and commands. */
+static bool is_binary(const struct buffer *body, size_t *out_offset) {
+    struct json_span value;
+    return body->size > 0 && memchr(body->data, '\0', MIN(body->size, sizeof(uint32_t))) != nullptr &&
+           !json_scan(body->data, body->size, &value, out_offset);
+}
+
 /* Returns true if this node does not lead and must not forward. The whole body is then rejected, whatever it contains. */
 static bool is_elsewhere(const struct request *request) {
     struct node_brief brief;
@@ -395,7 +403,7 @@ void propose_lines_handle(struct request *request) {
     }
     struct buffer *body = request_take_body(request);
     size_t offset;
-    if (is_joined(body, &offset)) {
+    if (is_binary(body, &offset) || is_joined(body, &offset)) {
         request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;
         answer_bad_json(request, body->data, body->size, offset);
     } else if (is_spread(body, &offset)) {

@@ -139,6 +139,9 @@ static bool has_explicit_curve(const gnutls_datum_t *pem) {
 }
 
 static const char *explain_import(int error) {
+    if (error == GNUTLS_E_NO_CERTIFICATE_FOUND) {
+        return "it must be PEM, saved as UTF-8";
+    }
     return error == GNUTLS_E_X509_UNKNOWN_SAN ? TLS_EMPTY_SAN : gnutls_strerror(error);
 }
 
@@ -191,7 +194,7 @@ static bool take_key(struct identity *identity, const gnutls_datum_t *pem, const
     if (error < 0) {
         return fail(
             out_message,
-            "%s holds no key that can be used: %s It must be unencrypted PEM, whose BEGIN line names its true format",
+            "%s holds no key that can be used: %s It must be unencrypted PEM in UTF-8, whose BEGIN line names its true format",
             files->key, gnutls_strerror(error));
     }
     error = gnutls_pubkey_init(&public);
@@ -250,7 +253,8 @@ static bool read_crls(struct identity *identity, const gnutls_datum_t *bytes, co
     int error = gnutls_x509_crl_list_import2(&identity->crls, &identity->crl_count, bytes,
                                              is_pem ? GNUTLS_X509_FMT_PEM : GNUTLS_X509_FMT_DER, 0);
     identity->crl_count = error < 0 ? 0 : identity->crl_count;
-    return error >= 0 || fail(out_message, "%s holds no list of revoked certificates: %s", path, gnutls_strerror(error));
+    return error >= 0 || fail(out_message, "%s holds no list of revoked certificates: %s It must be DER, or PEM in UTF-8",
+                              path, gnutls_strerror(error));
 }
 
 /* Checks that the certificate names this node. With another node's certificate, this one would seem healthy, but the others

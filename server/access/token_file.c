@@ -20,9 +20,9 @@ static bool read_text(const char *path, char *out_text, size_t *out_size, struct
     if (file != NULL) {
         fclose(file);
     }
-    const char *encoding = text_encoding_detect_wide(out_text, *out_size);
     return is_read && (*out_size > 0 || fail(out_message, "%s is empty", path)) &&
-           (encoding == NULL || fail(out_message, "%s is %s text; save it as UTF-8", path, encoding));
+           (memchr(out_text, '\0', *out_size) == nullptr ||
+            fail(out_message, "%s has a zero byte; save it as UTF-8", path));
 }
 
 static const char *find_reader(const struct token_list *secrets) {

@@ -608,6 +608,9 @@ static bool read_lines(struct token_lines *out_lines, const char *bytes, size_t 
 bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t size, const char *path,
                       struct tokens_message *out_message) {
     const bool is_valid = read_lines(out_lines, bytes, size, path, out_message);
+    if (!is_valid && size > 0 && memchr(bytes, '\0', size) != nullptr) {
+        return fail(out_message, "%s has a zero byte; save it as UTF-8", path);
+    }
     if (!is_valid && size > 0 && memchr(bytes, '\n', size) == NULL && memchr(bytes, '\r', size - 1) != NULL) {
         return fail(out_message, "%s, line 1: CR alone does not end a line; save the file with LF or CRLF", path);
     }

@@ -73,10 +73,6 @@ static bool read_file(const char *path, struct file_watch_files *files, struct f
     } else if (file->size > FILE_WATCH_BYTES_MAX) {
         ok = fail_text(files->why, sizeof files->why, "%.300s is larger than %d bytes", path, FILE_WATCH_BYTES_MAX);
     }
-    const char *encoding = ok ? text_encoding_detect_wide(file->bytes, file->size) : NULL;
-    if (encoding != NULL) {
-        ok = fail_text(files->why, sizeof files->why, "%.300s is written in %s: save it as UTF-8", path, encoding);
-    }
     size_t bom_size = text_encoding_bom_size(file->bytes, file->size);
     file->size -= bom_size;
     memmove(file->bytes, file->bytes + bom_size, file->size);

@@ -79,6 +79,9 @@ const char *json_reason(const char *data, size_t size, size_t offset) {
     if (offset == size) {
         return "";
     }
+    if (data[offset] == '\0') {
+        return ", a zero byte: it must be UTF-8 text";
+    }
     if (data[offset] == '\'') {
         return ", a single quote where a double one must be";
     }

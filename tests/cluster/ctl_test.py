@@ -76,7 +76,7 @@ class CtlTest(ClusterTest):
         self.assertIn(f"that was line 1 of {path}", error)
         with open(path, "w", encoding="utf-16") as file:
             file.write(put("d", 4) + "\n")
-        self.assertIn(f"{path} is UTF-16 text", ctl("propose", "--file", path, endpoints=self.endpoints, code=FAILED)[1])
+        self.assertIn("where it is not UTF-8", ctl("propose", "--file", path, endpoints=self.endpoints, code=FAILED)[1])
         # Every one of those, in order, though a node dies.
         told = self.ctl("watch", "--from", str(first["index"]), "--count", "5").splitlines()
         self.assertEqual([line.split("\t")[2] for line in told], [put("a", 1), put("a", 2), put("b", 1), put("b", 1), put("b", 2)])

@@ -70,14 +70,10 @@ class FileTest(SqliteTest):
     def test_damage_by_a_shell_is_named(self):
         whole = self.create("app.db", ROWS).read_bytes()
         path = self.folder / "bad.db"
-        for content, cause in [(whole.decode("cp437").encode("utf-16"), "converted to text"), (whole.replace(b"\n", b"\r\n"), "line ends"),
-                               (whole.decode(errors="replace").encode(), "converted to text"), (whole.replace(b"\0", b""), "zero bytes"),
-                               (b"Welcome\n" + whole, "text precedes"), (whole + b"a warning\n", "or follows")]:
+        for content in [whole.decode("cp437").encode("utf-16"), whole.replace(b"\n", b"\r\n"), whole.decode(errors="replace").encode(),
+                        whole.replace(b"\0", b""), b"Welcome\n" + whole, whole + b"a warning\n"]:
             path.write_bytes(content)
-            self.reject(path, "damaged by a shell.*" + cause)
-            self.assertIn(cause, self.ctl("snapshot", "verify", path, code=FAILED))
-        intact = self.create("text.db", "CREATE TABLE t (a); INSERT INTO t VALUES ('ends with a line\r\n')")
-        self.assertNotIn("shell", self.ctl("snapshot", "verify", intact, code=FAILED))
+            self.reject(path, "shell or terminal")
 
     def test_rules_of_the_level_outlast_a_snapshot(self):
         cluster = self.begin()
@@ -167,11 +163,14 @@ class CommandTest(SqliteTest):
     def test_a_script_runs_as_any_editor_saves_it(self):
         self.begin()
         script = "-- Rows.\nCREATE TABLE t (x);\nINSERT INTO t VALUES ('ä\n😀');\nSELECT x FROM t;\nSELECT 2 AS y;\nDROP TABLE t;\n"
-        for encoding, end in [("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n"), ("utf-8", "\r")]:
+        for encoding, end in [("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-16be", "\n"), ("utf-8", "\r")]:
             (self.folder / "script").write_text(script, encoding=encoding, newline=end)
-            self.assertEqual(self.ctl("sql", "--file", self.folder / "script"), "x\nä\\x0A😀\n\ny\n2\n")
+            option = [] if encoding.startswith("utf-8") else ["--encoding", encoding]
+            if option:
+                self.assertRegex(self.ctl("sql", "--file", self.folder / "script", code=FAILED), "not text in UTF-8.*--encoding")
+            self.assertEqual(self.ctl("sql", "--file", self.folder / "script", *option), "x\nä\\x0A😀\n\ny\n2\n")
         self.assertEqual(self.ctl("sql", given=b"-- A CR is data here.\nSELECT 'a\r\nb\r' AS x;"), "x\na\\x0D\\x0Ab\\x0D\n")
-        self.assertIn("line 2 is not UTF-8", self.ctl("sql", "-", given=b"CREATE TABLE t (x);\nINSERT INTO t VALUES ('\xe4');", code=FAILED))
+        self.assertIn("line 2: this is not text in UTF-8", self.ctl("sql", "-", given=b"CREATE TABLE t (x);\nINSERT INTO t VALUES ('\xe4');", code=FAILED))
         self.assertIn("is empty", self.ctl("sql", code=FAILED))
         (self.folder / "script").write_text("")  # Applications ship empty migrations for the databases that need no change.
         self.ctl("sql", "--file", self.folder / "script")

@@ -50,10 +50,11 @@ static void on_warning(void *context, uint64_t line, const char *text) {
     require(line > 0 && text[0] != '\0', "a warning lacks line or cause");
 }
 
-static bool run_pass(struct pass *pass, const void *data, size_t size, size_t chunk_bytes, size_t entry_max) {
+static bool run_pass(struct pass *pass, const void *data, size_t size, const char *encoding, size_t chunk_bytes,
+                     size_t entry_max) {
     struct reader reader = {.on_entry = on_entry, .on_warning = on_warning, .context = pass};
     FILE *file = fmemopen((void *)data, size, "r");
-    source_open(&reader.source, file, entry_max);
+    source_open(&reader.source, file, encoding, entry_max);
     reader.source.chunk_bytes = chunk_bytes;
     bool is_valid = key_file_read(&reader);
     require(is_valid || (reader.source.error[0] != '\0' && reader.source.error_line > 0), "an error lacks line or cause");
@@ -72,20 +73,23 @@ static bool have_same_lines(const struct pass *left, const struct pass *right) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static const struct target hashmap = {.level = 1, .command_max = COMMAND_MAX};
+    static const struct target hashmap = {.command_max = COMMAND_MAX};
     static const struct target etcd = {.is_etcd = true, .command_max = COMMAND_MAX, .operations_max = 4};
     if (size == 0) {
         return 0;
     }
+    const char *encoding = data[0] == UINT8_MAX ? "UTF-16" : nullptr; /* The first byte of its byte order mark. */
     struct pass whole = {0}, chunked = {0}, again = {0};
     whole.batcher = batcher_create(&hashmap, on_batch, &whole);
     chunked.batcher = batcher_create(&etcd, on_batch, &chunked);
-    bool is_valid = run_pass(&whole, data, size, SOURCE_CHUNK_BYTES, ENTRY_MAX);
-    require(run_pass(&chunked, data, size, 4, ENTRY_MAX) == is_valid, "the size of the reads decides about validity");
+    bool is_valid = run_pass(&whole, data, size, encoding, SOURCE_CHUNK_BYTES, ENTRY_MAX);
+    require(run_pass(&chunked, data, size, encoding, 3, ENTRY_MAX) == is_valid,
+            "the size of the reads decides about validity");
     require(!is_valid || have_same_lines(&whole, &chunked), "the size of the reads changes the entries");
     /* The line around a value of the highest depth is too deep. */
     if (is_valid && whole.lines.size > 0 && size < 2 * (size_t)JSON_DEPTH_MAX) {
-        require(run_pass(&again, whole.lines.data, whole.lines.size, SOURCE_CHUNK_BYTES, 1 << 20), "an export is invalid");
+        require(run_pass(&again, whole.lines.data, whole.lines.size, nullptr, SOURCE_CHUNK_BYTES, 1 << 20),
+                "an export is invalid");
         require(have_same_lines(&whole, &again), "an export imports as other entries");
     }
     json_writer_discard(&whole.lines);

@@ -233,9 +233,6 @@ static bool read_assignment(struct reader *reader) {
                           .value = {assignment.value_size > 0 ? reader->buffers.value.data : "", assignment.value_size}};
     struct json_span text = source_take(&reader->source, assignment.at);
     entry.key = (struct json_span){text.data + assignment.key_begin, assignment.key_size};
-    if (memchr(text.data, '\0', text.size) != NULL) {
-        return source_fail(&reader->source, entry.line, "the value has a zero byte; does the file mix UTF-8 and UTF-16?");
-    }
     if (memmem(entry.key.data, entry.key.size, "\xC2\xA0", 2) != NULL) {
         return source_fail(&reader->source, entry.line, "the name has a no-break space, as in text from a web page");
     }
@@ -737,10 +734,11 @@ static enum reader_format detect_object(struct source *source) {
     return has_second_object || is_export(object) ? READER_EXPORT : READER_OBJECT;
 }
 
-/* Returns true for the head of a snapshot file: its magic, its version, and the first byte of its index. */
+/* Returns true for the head of a snapshot file: its magic, and its version, which is no character of a text. */
 static bool is_backup(struct source *source) {
     static const char magic[] = "raftsnap";
-    return source_has_text(source, 0, magic) && source_peek(source, strlen(magic) + 1) == 0;
+    const int version = source_has_text(source, 0, magic) ? source_peek(source, strlen(magic)) : SOURCE_END;
+    return version != SOURCE_END && version < '\t';
 }
 
 static enum reader_format detect_format(struct source *source) {

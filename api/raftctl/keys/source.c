@@ -1,18 +1,33 @@
 #include "api/raftctl/keys/source.h"
 
 #include "server/base/memory.h"
-#include "server/base/text_encoding.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
 
-void source_open(struct source *source, FILE *file, size_t entry_max) {
-    *source = (struct source){.file = file, .chunk_bytes = SOURCE_CHUNK_BYTES, .entry_max = entry_max, .line = 1};
+#define NO_DECODER ((iconv_t)-1) /* NOLINT(performance-no-int-to-ptr): iconv_open returns this on an error. */
+
+bool source_knows_encoding(const char *encoding) {
+    iconv_t decoder = iconv_open("UTF-8", encoding);
+    return decoder != NO_DECODER && iconv_close(decoder) == 0;
+}
+
+void source_open(struct source *source, FILE *file, const char *encoding, size_t entry_max) {
+    *source = (struct source){
+        .file = file, .chunk_bytes = SOURCE_CHUNK_BYTES, .entry_max = entry_max, .line = 1, .encoding = encoding};
     source->data = memory_grow(NULL, &source->capacity, 1, 1);
+    source->decoder = iconv_open("UTF-8", encoding != nullptr ? encoding : "UTF-8");
+    if (source->decoder == NO_DECODER) {
+        source_fail(source, 0, "cannot be decoded: %s", strerror(errno));
+    }
 }
 
 void source_close(struct source *source) {
+    if (source->decoder != NO_DECODER) {
+        (void)iconv_close(source->decoder);
+    }
+    source->decoder = NO_DECODER;
     free(source->data);
     source->data = NULL;
 }
@@ -31,7 +46,7 @@ bool source_fail(struct source *source, uint64_t line, const char *format, ...) 
 
 /* -- Reading and decoding -- */
 
-static void append_byte(struct source *source, uint32_t byte) {
+static void append_byte(struct source *source, char byte) {
     const bool is_cr = byte == '\r' && !source->is_verbatim;
     if (byte != '\n' || !source->is_after_cr) {
         source->data[source->size++] = (char)(is_cr ? '\n' : byte);
@@ -41,74 +56,72 @@ static void append_byte(struct source *source, uint32_t byte) {
     source->is_verbatim = source->is_verbatim || (source->keeps_inner_cr && byte == '\n');
 }
 
-static void append_character(struct source *source, uint32_t code) {
-    static const uint32_t leads[] = {0, 0xC0, 0xE0, 0xF0};
-    unsigned rest = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-    append_byte(source, leads[rest] | code >> (6 * rest));
-    while (rest-- > 0) {
-        append_byte(source, 0x80 | ((code >> (6 * rest)) & 0x3F));
+/* Appends UTF-8 to the window, up to the first zero byte. */
+static void append_text(struct source *source, const char *text, size_t size) {
+    const size_t length = strnlen(text, size);
+    source->is_undecodable = length < size;
+    source->data = memory_grow(source->data, &source->capacity, source->size + length, 1);
+    if (!source->keeps_inner_cr && !source->is_after_cr && memchr(text, '\r', length) == nullptr) {
+        memcpy(source->data + source->size, text, length);
+        source->size += length;
+        return;
+    }
+    for (size_t i = 0; i < length; i++) {
+        append_byte(source, text[i]);
     }
 }
 
-/* Appends a code unit of UTF-16 or UTF-32. Returns false if it is invalid at this position. */
-static bool append_unit(struct source *source, uint32_t unit) {
-    uint32_t high = source->high_surrogate;
-    bool is_low = unit >= 0xDC00 && unit <= 0xDFFF;
-    if (is_low != (high != 0) || unit > 0x10FFFF) {
-        return false;
+/* Decodes `*size` bytes into the window, and advances `*bytes` to those that are left. With NULL for both, it appends a
+ * last character that the decoder holds back for a combining one. */
+static void decode(struct source *source, char **bytes, size_t *size) {
+    int error = E2BIG;
+    while (error == E2BIG && !source->is_undecodable) {
+        char text[SOURCE_CHUNK_BYTES];
+        char *end = text;
+        size_t space = sizeof text;
+        error = iconv(source->decoder, bytes, size, &end, &space) == (size_t)-1 ? errno : 0;
+        append_text(source, text, sizeof text - space);
     }
-    source->high_surrogate = unit >= 0xD800 && unit <= 0xDBFF ? unit : 0;
-    if (source->high_surrogate == 0) {
-        append_character(source, is_low ? 0x10000 + ((high - 0xD800) << 10) + (unit - 0xDC00) : unit);
-    }
-    return true;
-}
-
-static void append_wide(struct source *source, const unsigned char *bytes, size_t size) {
-    unsigned width = source->unit_bytes;
-    bool is_valid = true;
-    for (size_t at = 0; is_valid && at + width <= size; at += width) {
-        uint32_t unit = 0;
-        for (unsigned i = 0; i < width; i++) {
-            unit = unit << 8 | bytes[at + (source->is_big_endian ? i : width - 1 - i)];
-        }
-        is_valid = append_unit(source, unit);
-    }
-    if (!is_valid || size % width != 0 || (source->has_ended && source->high_surrogate != 0)) {
-        source_fail(source, source_line_at(source, source->size - source->at),
-                    "the file begins as UTF-%u, but has an invalid character here", 8 * width);
-    }
+    source->is_undecodable = source->is_undecodable || error == EILSEQ;
 }
 
 static void read_chunk(struct source *source) {
-    unsigned char bytes[SOURCE_CHUNK_BYTES];
-    size_t size = fread(bytes, 1, source->chunk_bytes, source->file);
+    char bytes[sizeof source->partial + SOURCE_CHUNK_BYTES];
+    memcpy(bytes, source->partial, source->partial_size);
+    const size_t size = fread(bytes + source->partial_size, 1, source->chunk_bytes, source->file);
     if (ferror(source->file)) {
         source_fail(source, 0, "cannot be read: %s", strerror(errno));
         return;
     }
-    source->has_ended = size < source->chunk_bytes;
+    const bool is_last = size < source->chunk_bytes;
     source->bytes_read += size;
-    if (source->unit_bytes == 0) {
-        const char *wide = text_encoding_detect_wide((const char *)bytes, size);
-        source->unit_bytes = wide == NULL ? 1 : strcmp(wide, "UTF-16") == 0 ? 2 : 4;
-        source->is_big_endian = wide != NULL && (bytes[0] == 0 || bytes[0] == 0xFE);
-    }
     if (source->at > 0) {
         source->size -= source->at;
         memmove(source->data, source->data + source->at, source->size);
         source->at = 0;
     }
-    source->data = memory_grow(source->data, &source->capacity, source->size + 2 * size, 1);
-    if (source->unit_bytes > 1) {
-        append_wide(source, bytes, size);
-    } else if (!source->keeps_inner_cr && !source->is_after_cr && memchr(bytes, '\r', size) == NULL) {
-        memcpy(source->data + source->size, bytes, size);
-        source->size += size;
+    char *rest = bytes;
+    size_t rest_size = source->partial_size + size;
+    decode(source, &rest, &rest_size);
+    if (rest_size > (is_last ? 0 : sizeof source->partial)) {
+        source->is_undecodable = true;
+    } else if (is_last) {
+        decode(source, nullptr, nullptr);
     } else {
-        for (size_t i = 0; i < size; i++) {
-            append_byte(source, bytes[i]);
-        }
+        memcpy(source->partial, rest, rest_size);
+        source->partial_size = rest_size;
+    }
+    source->has_ended = is_last || source->is_undecodable;
+}
+
+static void fail_to_decode(struct source *source) {
+    const uint64_t line = source_line_at(source, source->size - source->at);
+    if (source->encoding != nullptr) {
+        source_fail(source, line, "this is not text in %.100s; name the file's true encoding with --encoding",
+                    source->encoding);
+    } else {
+        source_fail(source, line,
+                    "this is not text in UTF-8; name the file's encoding with --encoding, such as UTF-16 or WINDOWS-1252");
     }
 }
 
@@ -117,6 +130,9 @@ int source_fill(struct source *source, size_t offset) {
         read_chunk(source);
     }
     if (offset >= source->size - source->at) {
+        if (source->is_undecodable) { /* Only now, so that the first error in the file is reported. */
+            fail_to_decode(source);
+        }
         return SOURCE_END;
     }
     if (offset > source->entry_max) {

@@ -1,26 +1,30 @@
-/* A window on a text file of any size. Converts UTF-16 and UTF-32 to UTF-8 and all line ends to LF, and counts lines. */
+/* A window on a text file of any size. Converts its encoding to UTF-8 and all line ends to LF, and counts lines. */
 #ifndef RAFTCTL_SOURCE_H
 #define RAFTCTL_SOURCE_H
 
 #include "server/json/json.h"
 
+#include <iconv.h>
+#include <limits.h>
 #include <stdio.h>
 
 enum { SOURCE_END = -1, SOURCE_CHUNK_BYTES = 64 * 1024, SOURCE_ERROR_SIZE = 512 };
 
 struct source {
     FILE *file;         /* Borrowed. */
-    size_t chunk_bytes; /* Bytes of one read: a multiple of 4, at most SOURCE_CHUNK_BYTES. */
+    size_t chunk_bytes; /* Bytes of one read: at most SOURCE_CHUNK_BYTES. */
     size_t entry_max;   /* Bytes of the longest entry, which limits the window. */
     char *data;         /* Owned. The window is data[at] to data[size - 1]. */
     size_t at;
     size_t size;
     size_t capacity;
-    uint64_t line;       /* Line of data[at], from 1. */
-    uint64_t bytes_read; /* Bytes that were read from the file. */
-    unsigned unit_bytes; /* 1 for UTF-8, 2 for UTF-16, 4 for UTF-32; 0 before the first read. */
-    bool is_big_endian;
-    uint32_t high_surrogate; /* First half of a character of UTF-16, or 0. */
+    uint64_t line;            /* Line of data[at], from 1. */
+    uint64_t bytes_read;      /* Bytes that were read from the file. */
+    const char *encoding;     /* Borrowed. The name that the user has given, or NULL for UTF-8. */
+    iconv_t decoder;          /* Owned. From that encoding to UTF-8. */
+    char partial[MB_LEN_MAX]; /* The beginning of a character that the next read completes. */
+    size_t partial_size;
+    bool is_undecodable; /* The window ends before bytes that are not text in the encoding. */
     bool is_after_cr;
     bool keeps_inner_cr; /* If the first line ends with a plain LF, every later CR is data. */
     bool is_verbatim;    /* That LF has been read. */
@@ -30,7 +34,11 @@ struct source {
     char error[SOURCE_ERROR_SIZE]; /* The first error, or "". */
 };
 
-void source_open(struct source *source, FILE *file, size_t entry_max);
+/* Returns true if iconv knows an encoding of that name. */
+bool source_knows_encoding(const char *encoding);
+
+/* Opens a file in `encoding`, or in UTF-8 if that is NULL. */
+void source_open(struct source *source, FILE *file, const char *encoding, size_t entry_max);
 void source_close(struct source *source);
 
 /* Records an error, unless there is one already. Returns false. */
@@ -40,7 +48,8 @@ __attribute__((format(printf, 3, 4))) bool source_fail(struct source *source, ui
 int source_fill(struct source *source, size_t offset);
 
 /* Returns the byte at `offset` in the window. Returns SOURCE_END at the end of the file, after an error, and beyond
- * `entry_max`. Invalidates pointers into the window. */
+ * `entry_max`. It is an error to reach a zero byte, or one that is invalid in the encoding. Invalidates pointers into the
+ * window. */
 static inline int source_peek(struct source *source, size_t offset) {
     bool is_present = offset < source->size - source->at && offset <= source->entry_max;
     return is_present ? (unsigned char)source->data[source->at + offset] : source_fill(source, offset);

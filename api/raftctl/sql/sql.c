@@ -115,16 +115,7 @@ static struct json_span read_script(struct source *source, bool is_input) {
     if (is_input && source_peek(source, 0) == SOURCE_END) { /* The output of a program that has failed. */
         source_fail(source, 0, "it is empty");
     }
-    const struct json_span script = {source->data + source->at, source->size - source->at};
-    for (size_t at = 0, size; at < script.size && source->error[0] == '\0'; at += size + 1) {
-        const char *end = memchr(script.data + at, '\n', script.size - at);
-        size = end != NULL ? (size_t)(end - script.data) - at : script.size - at;
-        if (!json_is_utf8((struct json_span){script.data + at, size})) {
-            source_fail(source, 0, "line %" PRIu64 " is not UTF-8; convert the file, for example with iconv",
-                        source_line_at(source, at));
-        }
-    }
-    return script;
+    return (struct json_span){source->data + source->at, source->size - source->at};
 }
 
 static int run_script(struct ctl *ctl, const char *path) {
@@ -134,11 +125,14 @@ static int run_script(struct ctl *ctl, const char *path) {
         return ctl_fail("%s cannot be read: %s", path, strerror(errno));
     }
     struct source source;
-    source_open(&source, file, SCRIPT_BYTES_MAX);
+    source_open(&source, file, ctl->options->encoding, SCRIPT_BYTES_MAX);
     char *request = make_request("script", read_script(&source, is_input));
     int code = CTL_FAILED;
-    if (source.error[0] != '\0') {
-        fprintf(stderr, "raftctl: %s: %s\n", is_input ? "standard input" : path, source.error);
+    const char *name = is_input ? "standard input" : path;
+    if (source.error_line > 0) {
+        fprintf(stderr, "raftctl: %s, line %" PRIu64 ": %s\n", name, source.error_line, source.error);
+    } else if (source.error[0] != '\0') {
+        fprintf(stderr, "raftctl: %s: %s\n", name, source.error);
     } else {
         code = propose_one(ctl, request, print_result);
         if (ctl->client->answer.status == STATUS_TOO_LARGE) {

@@ -687,32 +687,33 @@ END_TEST
 
 /* "1" and a command of several bytes, as Windows and others write them. */
 static const struct {
-    const char *name;
+    const char *cause;
     const char *bytes;
     size_t size;
     int offset;
 } foreign_texts[] = {
-    {"UTF-16", "\xFF\xFE{\0}\0", 6, 0},
-    {"UTF-16", "\xFE\xFF\0{\0}", 6, 0},
-    {"UTF-16", "{\0}\0", 4, 1},
-    {"UTF-16",
+    {"UTF-8", "\xFF\xFE{\0}\0", 6, 0},
+    {"UTF-8", "\xFE\xFF\0{\0}", 6, 0},
+    {"UTF-8", "{\0}\0", 4, 1},
+    {"UTF-8",
      "\0"
      "1",
      2, 0},
-    {"UTF-16", "1\0", 2, 1},
-    {"UTF-32",
+    {"UTF-8", "1\0", 2, 1},
+    {"UTF-8",
      "\xFF\xFE\0\0"
      "1\0\0\0",
      8, 0},
-    {"UTF-32", "1\0\0\0", 4, 1},
-    {"UTF-32",
+    {"UTF-8", "1\0\0\0", 4, 1},
+    {"UTF-8",
      "\0\0\0"
      "1",
      4, 0},
+    {"UTF-8", "\"\0\x31\n\x32\n\"\0", 8, 1}, /* Two letters of Gurmukhi, which seem to enclose the line 2. */
     {"gzip", "\x1F\x8B\x08\0", 4, 0},
 };
 
-START_TEST(other_encodings_are_refused_by_name) {
+START_TEST(other_encodings_are_rejected_with_the_cause) {
     struct harness *harness = harness_begin();
     static const char *const types[] = {"", "Content-Type: application/x-ndjson\r\n"};
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
@@ -724,7 +725,7 @@ START_TEST(other_encodings_are_refused_by_name) {
         struct reply reply = ask_raw(harness, text, (size_t)head + foreign_texts[_i].size);
         char offset[32];
         snprintf(offset, sizeof offset, "\"offset\":%d", foreign_texts[_i].offset);
-        ck_assert_msg(strstr(reply.body, foreign_texts[_i].name) != NULL && strstr(reply.body, offset) != NULL, "%s",
+        ck_assert_msg(strstr(reply.body, foreign_texts[_i].cause) != NULL && strstr(reply.body, offset) != NULL, "%s",
                       reply.body);
         check_problem(&reply, 400, "bad_json", "rejected");
     }
@@ -984,7 +985,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_body_sent_with_get_is_passed_over);
     tcase_add_test(tcase, where_a_body_has_nothing_to_say_it_is_json_all_the_same);
     tcase_add_test(tcase, a_byte_order_mark_is_skipped_and_counts_in_offsets);
-    tcase_add_loop_test(tcase, other_encodings_are_refused_by_name, 0, (int)(sizeof foreign_texts / sizeof *foreign_texts));
+    tcase_add_loop_test(tcase, other_encodings_are_rejected_with_the_cause, 0,
+                        (int)(sizeof foreign_texts / sizeof *foreign_texts));
     tcase_add_test(tcase, large_bodies_together_are_bounded);
     tcase_add_test(tcase, a_large_command_that_would_find_no_room_is_refused_before_it_is_sent);
     tcase_add_test(tcase, heads_of_24_kib_are_answered_by_us);

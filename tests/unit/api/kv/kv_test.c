@@ -140,7 +140,7 @@ START_TEST(hashmap_stores_json_and_text) {
     expect_value(harness, KV "k", "", "application/json", "\"\\ud800\"");
     expect(harness, "PUT", KV "k", JSON, "1,\"key\":\"other\"", 400, "\"offset\":1");
     expect(harness, "PUT", KV "k", JSON, "", 400, "bad_json");
-    expect(harness, "PUT", KV "k", JSON, "\xFF\xFEx", 400, "UTF-16");
+    expect(harness, "PUT", KV "k", JSON, "\xFF\xFEx", 400, "UTF-8");
     expect(harness, "PUT", KV "k", "", "\xED\xA0\x80", 400, "base64, or use --machine etcd");
     char *opened = repeat("", '[', JSON_DEPTH_MAX);
     char *deepest = repeat(opened, ']', JSON_DEPTH_MAX);

@@ -47,11 +47,6 @@ START_TEST(files_as_editors_save_them) {
     ck_assert(!lines_next(&lines, &line, &size));
     ck_assert(lines_close(&lines));
     unlink(path);
-    write_file(path, "\xFF\xFE[\0001\0]\0\n\0002\0\n\0", 14); /* UTF-16: nothing of it is taken for a line. */
-    ck_assert(lines_open(&lines, path));
-    ck_assert(!lines_next(&lines, &line, &size));
-    ck_assert(!lines_close(&lines));
-    unlink(path);
 }
 END_TEST
 

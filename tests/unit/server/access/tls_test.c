@@ -30,6 +30,20 @@ START_TEST(matching_files_are_accepted) {
 }
 END_TEST
 
+START_TEST(files_in_utf16_are_rejected_with_the_cause) {
+    static char other[128]; /* `files` still points to it afterwards. */
+    const char **const roles[] = {&files.certificate, &files.key, &files.authority, &files.crl};
+    snprintf(other, sizeof other, "%s/wide.pem", folder);
+    run("cat node1.pem node1.key | iconv -t UTF-16 >%s", "wide.pem");
+    for (size_t i = 0; i < sizeof roles / sizeof roles[0]; i++) {
+        const char *valid = *roles[i];
+        *roles[i] = other;
+        assert_rejected("UTF-8");
+        *roles[i] = valid;
+    }
+}
+END_TEST
+
 START_TEST(error_names_the_invalid_file) {
     static char other[128]; /* `files` still points to it afterwards. */
     files.key = "/nowhere/key";
@@ -225,6 +239,7 @@ static void add_tests(TCase *tcase) {
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, generated_certificates_are_public_and_keys_private);
     tcase_add_test(tcase, matching_files_are_accepted);
+    tcase_add_test(tcase, files_in_utf16_are_rejected_with_the_cause);
     tcase_add_test(tcase, error_names_the_invalid_file);
     tcase_add_test(tcase, chain_is_limited_to_sixteen_certificates);
     tcase_add_test(tcase, changed_files_are_reloaded_once_they_match);

@@ -110,7 +110,8 @@ START_TEST(what_is_wrong_is_told_with_its_line_and_without_secrets) {
     refused("write s3cret\x7f\n", "line 1: the role must be followed by a token");
     refused("read x \xc3\xa9\n", "line 1: the token's name");
     refused("read s3cret\n\nwrite s3cret\n", "line 3: this token is in the file already");
-    check_refused("read s3\0cret\n", 13, "line 1: the role must be followed by a token");
+    check_refused("read s3\0cret\n", 13, "has a zero byte; save it as UTF-8");
+    check_refused("\xFF\xFEr\0e\0", 6, "has a zero byte; save it as UTF-8");
     refused("#\xc2\xa0\nread\xc2\xa0s3cret\n", "line 2: character 5 is a no-break space");
     refused("read s3cret J\xc3\xbcrgen\xc2\xa0M\n", "line 1: character 19 is a no-break space");
     refused("read\xa0s3cret\n", "line 1: character 5 is a no-break space in Latin-1");

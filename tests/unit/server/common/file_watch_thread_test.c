@@ -70,20 +70,9 @@ START_TEST(thread_reloads_on_change_or_request) {
 }
 END_TEST
 
-static void assert_rejected(struct file_watch *watch, const char *bytes, size_t size, const char *why) {
-    struct file_watch_files files;
-    replace_file(bytes, size);
-    ck_assert(file_watch_take(watch, &files));
-    ck_assert_msg(strstr(files.why, why) != NULL && strstr(files.why, path) != NULL, "%s", files.why);
-    file_watch_clear(&files);
-}
-
-START_TEST(bom_is_stripped_and_other_encodings_are_rejected) {
+START_TEST(bom_is_stripped) {
     struct file_watch *watch = open_watch("\xEF\xBB\xBFone\r\n");
     assert_taken(watch, "one\r\n");
-    assert_rejected(watch, "\xFF\xFEo\0n\0", 6, "is written in UTF-16: save it as UTF-8");
-    assert_rejected(watch, "o\0n\0", 4, "is written in UTF-16: save it as UTF-8");
-    assert_rejected(watch, "\xFF\xFE\0\0o\0\0\0", 8, "is written in UTF-32: save it as UTF-8");
     replace_file("", 0);
     assert_taken(watch, "");
     file_watch_close(watch);
@@ -93,7 +82,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, thread_reloads_on_change_or_request);
-    tcase_add_test(tcase, bom_is_stripped_and_other_encodings_are_rejected);
+    tcase_add_test(tcase, bom_is_stripped);
 }
 
 CHECK_MAIN(add_tests)

@@ -40,6 +40,7 @@ START_TEST(reason_explains_hard_to_see_errors) {
     assert_reason("[1 2]", "");
     assert_reason("01", "");
     assert_reason("{} trash", "");
+    ck_assert_ptr_nonnull(strstr(json_reason("{\0}\0", 4, 1), "it must be UTF-8"));
 }
 END_TEST
 

@@ -25,14 +25,14 @@ static void on_warning(void *context, uint64_t line, const char *text) {
 }
 
 /* Returns the entries, or "line N: CAUSE". */
-static const char *parse_bytes(const char *bytes, size_t size, size_t chunk_bytes) {
+static const char *parse_bytes(const char *bytes, size_t size, const char *encoding, size_t chunk_bytes) {
     FILE *file = tmpfile();
     FILE *out = fmemopen(parsed, sizeof parsed, "w");
     parsed[0] = warning[0] = '\0';
     fwrite(bytes, 1, size, file);
     rewind(file);
     reader = (struct reader){.on_entry = on_entry, .on_warning = on_warning, .context = out};
-    source_open(&reader.source, file, ENTRY_MAX);
+    source_open(&reader.source, file, encoding, ENTRY_MAX);
     reader.source.chunk_bytes = chunk_bytes;
     bool is_valid = key_file_read(&reader);
     fclose(out);
@@ -44,7 +44,7 @@ static const char *parse_bytes(const char *bytes, size_t size, size_t chunk_byte
 }
 
 static const char *parse(const char *text) {
-    return parse_bytes(text, strlen(text), SOURCE_CHUNK_BYTES);
+    return parse_bytes(text, strlen(text), nullptr, SOURCE_CHUNK_BYTES);
 }
 
 static const struct {
@@ -111,23 +111,74 @@ static size_t encode_text(const char *text, size_t width, bool is_big_endian, co
 
 START_TEST(each_format_is_read_in_each_encoding_and_with_each_line_end) {
     static const char *const line_ends[] = {"\n", "\r\n", "\r"};
+    static const char *const encodings[] = {nullptr, "UTF-16", "UTF-32"};
     for (size_t i = 0; i < sizeof valid / sizeof valid[0]; i++) {
         ck_assert_str_eq(parse(valid[i].text), valid[i].entries);
         ck_assert_int_eq(reader.format, valid[i].format);
         for (size_t variant = 0; variant < 18; variant++) {
             char bytes[TEXT_SIZE];
             size_t size = encode_text(valid[i].text, 1U << variant % 3, variant >= 9, line_ends[variant / 3 % 3], bytes);
-            ck_assert_str_eq(parse_bytes(bytes, size, 4), valid[i].entries);
+            ck_assert_str_eq(parse_bytes(bytes, size, encodings[variant % 3], 5), valid[i].entries);
         }
     }
 }
 END_TEST
 
-START_TEST(utf16_has_surrogate_pairs_and_can_be_invalid) {
-    ck_assert_str_eq(parse_bytes("A\0=\0\xE4\0\x3D\xD8\x00\xDE", 10, 4), "1:A=\xC3\xA4\xF0\x9F\x98\x80;");
-    ck_assert_ptr_nonnull(strstr(parse_bytes("A\0=\0\n\0\x3D\xD8", 8, 4), "line 2: the file begins as UTF-16"));
-    ck_assert_ptr_nonnull(strstr(parse_bytes("A\0=\0x", 5, 4), "line 1: the file begins as UTF-16"));
-    ck_assert_ptr_nonnull(strstr(parse_bytes("A=1\nB\0=\0x\0", 10, 4), "line 2: this is not a text file"));
+#define BYTES(literal) literal, sizeof(literal) - 1
+#define NOT_UTF8       "this is not text in UTF-8; name the file's encoding with --encoding"
+
+static const struct {
+    const char *encoding;
+    const char *bytes;
+    size_t size;
+    const char *result; /* The beginning of what parse_bytes returns. */
+} encoded[] = {
+    {"UTF-16LE", BYTES("A\0=\0\xE4\0\x3D\xD8\x00\xDE"), "1:A=ä😀;"},
+    {"UTF-16LE",
+     BYTES("\xFF\xFE"
+           "A\0=\0x\0"),
+     "1:A=x;"},
+    {"windows-1252", BYTES("A=\x80\xE4"), "1:A=€ä;"},
+    {"SHIFT_JIS", BYTES("A=\"\x95\x5C\""), "1:A=表;"},          /* Its second byte is that of a backslash. */
+    {"ISO-2022-JP", BYTES("A=\x1B$BF|K\\\x1B(B"), "1:A=日本;"}, /* The decoder has a state. */
+    {"CP1258", BYTES("A=ba"), "1:A=ba;"}, /* The decoder holds back a letter that an accent may follow. */
+    {nullptr, BYTES("A=ä😀"), "1:A=ä😀;"},
+    {nullptr,
+     BYTES("\xFF\xFE"
+           "A\0=\0x\0"),
+     "line 1: " NOT_UTF8},
+    {nullptr, BYTES("A\0=\0x\0"), "line 1: " NOT_UTF8},
+    {nullptr, BYTES("\0A\0=\0x"), "line 1: " NOT_UTF8},
+    {nullptr, BYTES("#\0A\0"), "line 1: " NOT_UTF8},
+    {nullptr, BYTES("{\0}\0"), "line 1: " NOT_UTF8},
+    {nullptr, BYTES("A=1\r\nB\0=\0x\0"), "line 2: " NOT_UTF8},
+    {nullptr, BYTES("A=1\nB=K\xF6ln\nC=3\n"), "line 2: " NOT_UTF8},
+    {nullptr, BYTES("{\n\"a\": \"\xE4\"}"), "line 2: " NOT_UTF8},
+    {nullptr, BYTES("{}\n\n\xC3"), "line 3: " NOT_UTF8},
+    {nullptr, BYTES("=1\n\xFF"), "line 1: the name before"},
+    {nullptr, BYTES("raftsnap\6\0\0\xFF"), "line 1: this is a backup"},
+    {nullptr, BYTES("raftsnap\t=1"), "1:raftsnap=1;"},
+    {"UTF-16LE", BYTES("A\0=\0\n\0\x3D\xD8"), "line 2: this is not text in UTF-16LE; name the file's true encoding"},
+    {"UTF-16LE", BYTES("A\0=\0\x00\xDEx\0"), "line 1: this is not text in UTF-16LE"},
+    {"UTF-16LE", BYTES("A\0=\0x"), "line 1: this is not text in UTF-16LE"},
+    {"WINDOWS-1252", BYTES("A=1\nB=\x81"), "line 2: this is not text in WINDOWS-1252"},
+    {"WINDOWS-1252", BYTES("A\0=\0x\0"), "line 1: this is not text in WINDOWS-1252"},
+    {"no such name", BYTES("A=1"), "line 0: cannot be decoded"},
+};
+
+START_TEST(text_is_utf8_or_has_the_named_encoding) {
+    for (size_t chunk_bytes = 1; chunk_bytes <= encoded[_i].size + 1; chunk_bytes++) {
+        parse_bytes(encoded[_i].bytes, encoded[_i].size, encoded[_i].encoding, chunk_bytes);
+        ck_assert_msg(strstr(parsed, encoded[_i].result) == parsed, "reads of %zu bytes: %s", chunk_bytes, parsed);
+    }
+}
+END_TEST
+
+START_TEST(a_chunk_may_grow_by_decoding) {
+    static char text[SOURCE_CHUNK_BYTES + 8] = "#";
+    memset(text + 1, 0x80, SOURCE_CHUNK_BYTES); /* Each euro sign takes three bytes in UTF-8. */
+    strcpy(text + 1 + SOURCE_CHUNK_BYTES, "\nA=\x80");
+    ck_assert_str_eq(parse_bytes(text, strlen(text), "WINDOWS-1252", SOURCE_CHUNK_BYTES), "2:A=€;");
 }
 END_TEST
 
@@ -155,7 +206,6 @@ START_TEST(errors_name_line_and_cause) {
         {"\x1F\x8B\x08", "line 1: this is not a text file"},
         {"{\n\"a\": 1\n\"b\": 2}", "line 2: invalid JSON: expected ','"},
         {"{\n\"a\": 'x'}", "line 2: invalid JSON at ''', a single quote"},
-        {"{\n\"a\": \"\xE4\"}", "line 2: invalid JSON at '\"', where it is not UTF-8"},
         {"{\"a\": 1,\n\"b\": 2", "line 2: invalid JSON: the file ends"},
         {"{\"a\": 1}\nx", "line 2: invalid JSON: more text"},
         {"[{\"key\":\"a\",\"flags\":0,\n\"value\":\"x y\"}]", "line 2: \"value\" is not base64"},
@@ -179,17 +229,17 @@ START_TEST(window_is_limited_by_the_entry_and_not_by_the_file) {
         strcat(text, "{\"key\":\"YQ==\"},");
     }
     strcat(text, "]}");
-    ck_assert_uint_eq(strlen(parse_bytes(text, strlen(text), 16)), 200 * strlen("1:a=;"));
+    ck_assert_uint_eq(strlen(parse_bytes(text, strlen(text), nullptr, 16)), 200 * strlen("1:a=;"));
     ck_assert_uint_le(reader.source.capacity, 2 * (size_t)ENTRY_MAX);
     strcpy(text, "{\"index\":12,\"entries\":[");
     for (size_t i = 0; i < 100; i++) {
         strcat(text, "{\"key\":\"a\",\"value\":1},");
     }
     strcat(text, "],\"more\":true}");
-    ck_assert_uint_eq(strlen(parse_bytes(text, strlen(text), 16)), 100 * strlen("1:a=1;"));
+    ck_assert_uint_eq(strlen(parse_bytes(text, strlen(text), nullptr, 16)), 100 * strlen("1:a=1;"));
     ck_assert(reader.is_partial);
     snprintf(text, sizeof text, "A=1\nB=\"%0*d\"", 3 * ENTRY_MAX, 0);
-    ck_assert_ptr_nonnull(strstr(parse_bytes(text, strlen(text), 16), "line 2: the entry is too large"));
+    ck_assert_ptr_nonnull(strstr(parse_bytes(text, strlen(text), nullptr, 16), "line 2: the entry is too large"));
 }
 END_TEST
 
@@ -233,7 +283,8 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, dotenv_warns_where_other_readers_differ);
     tcase_add_test(tcase, each_format_is_read_in_each_encoding_and_with_each_line_end);
-    tcase_add_test(tcase, utf16_has_surrogate_pairs_and_can_be_invalid);
+    tcase_add_loop_test(tcase, text_is_utf8_or_has_the_named_encoding, 0, sizeof encoded / sizeof encoded[0]);
+    tcase_add_test(tcase, a_chunk_may_grow_by_decoding);
     tcase_add_test(tcase, errors_name_line_and_cause);
     tcase_add_test(tcase, window_is_limited_by_the_entry_and_not_by_the_file);
     tcase_add_test(tcase, losses_are_counted);
