@@ -15,14 +15,11 @@ START_TEST(published_examples_come_out) {
         rising[i] = (unsigned char)i;
         falling[i] = (unsigned char)(31 - i);
     }
-    uint32_t (*const ways[])(uint32_t, const void *, size_t) = {crc32c_extend, crc32c_extend_by_table};
-    for (size_t way = 0; way < 2; way++) {
-        ck_assert_uint_eq(ways[way](0, zeros, sizeof zeros), 0x8a9136aa);
-        ck_assert_uint_eq(ways[way](0, ones, sizeof ones), 0x62a8ab43);
-        ck_assert_uint_eq(ways[way](0, rising, sizeof rising), 0x46dd794e);
-        ck_assert_uint_eq(ways[way](0, falling, sizeof falling), 0x113fdb5c);
-        ck_assert_uint_eq(ways[way](0, "123456789", 9), 0xe3069283);
-    }
+    ck_assert_uint_eq(crc32c_extend(0, zeros, sizeof zeros), 0x8a9136aa);
+    ck_assert_uint_eq(crc32c_extend(0, ones, sizeof ones), 0x62a8ab43);
+    ck_assert_uint_eq(crc32c_extend(0, rising, sizeof rising), 0x46dd794e);
+    ck_assert_uint_eq(crc32c_extend(0, falling, sizeof falling), 0x113fdb5c);
+    ck_assert_uint_eq(crc32c_extend(0, "123456789", 9), 0xe3069283);
 }
 END_TEST
 
@@ -32,14 +29,26 @@ START_TEST(nothing_has_the_checksum_zero) {
 }
 END_TEST
 
-START_TEST(both_ways_agree_at_every_length_and_alignment) {
-    unsigned char bytes[128];
+/* Returns the checksum by its definition, one bit at a time. */
+static uint32_t extend_by_bits(uint32_t crc, const unsigned char *bytes, size_t size) {
+    crc = ~crc;
+    for (size_t i = 0; i < size; i++) {
+        crc ^= bytes[i];
+        for (unsigned bit = 0; bit < 8; bit++) {
+            crc = crc >> 1 ^ ((crc & 1) != 0 ? 0x82f63b78 : 0);
+        }
+    }
+    return ~crc;
+}
+
+START_TEST(checksum_follows_its_definition_at_every_length_and_alignment) {
+    unsigned char bytes[1024];
     for (size_t i = 0; i < sizeof bytes; i++) {
         bytes[i] = (unsigned char)(i * 167 + 13);
     }
     for (size_t start = 0; start < 16; start++) {
-        for (size_t size = 0; start + size <= sizeof bytes; size++) {
-            ck_assert_uint_eq(crc32c_extend(7, bytes + start, size), crc32c_extend_by_table(7, bytes + start, size));
+        for (size_t size = 0; start + size <= sizeof bytes; size += size < 256 ? 1 : 37) {
+            ck_assert_uint_eq(crc32c_extend(7, bytes + start, size), extend_by_bits(7, bytes + start, size));
         }
     }
 }
@@ -57,7 +66,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, published_examples_come_out);
     tcase_add_test(tcase, nothing_has_the_checksum_zero);
-    tcase_add_test(tcase, both_ways_agree_at_every_length_and_alignment);
+    tcase_add_test(tcase, checksum_follows_its_definition_at_every_length_and_alignment);
     tcase_add_test(tcase, a_text_in_two_pieces_has_the_checksum_of_the_whole);
 }
 
