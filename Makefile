@@ -45,9 +45,9 @@ $(BUILD)/api/assets.c: api/assets.sh admin-ui $(wildcard admin-ui/*/) $(ASSETS)
 	@mkdir -p $(@D)
 	$(call say,pack)api/assets.sh $(ASSETS) > $@.new
 	@mv $@.new $@
-# The prefix map keeps the name of the build directory out of the program's build ID. Link-time optimization would lose the assembler's labels.
+# The prefix map keeps the name of the build directory out of the program's build ID.
 $(BUILD)/api/assets.o: $(BUILD)/api/assets.c $(BUILD)/flags
-	$(call say,compile)$(CC) $(ALL_CFLAGS) -fno-lto -ffile-prefix-map=$(BUILD)=build -c -o $@ $<
+	$(call say,compile)$(CC) $(ALL_CFLAGS) --embed-dir=. -ffile-prefix-map=$(BUILD)=build -c -o $@ $<
 
 $(BUILD)/raftd: $(TOP_SOURCES:%.c=$(BUILD)/%.o) $(uses_asetcd:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) $(ASETCD_LIBS)

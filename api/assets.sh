@@ -1,6 +1,6 @@
 #!/bin/sh
-# Writes the C file with the table of what is built in: api/assets.sh FILE... > assets.c. The bytes themselves are taken in by
-# the assembler (.incbin), so that no file has to be turned into text and back.
+# Writes the C file with the table of what is built in: api/assets.sh FILE... > assets.c. Compile it with --embed-dir=. in
+# the same folder.
 set -eu
 
 content_type() {
@@ -20,10 +20,10 @@ echo '#include "api/http/route.h"'
 number=0
 for file in "$@"; do
     cat <<END
-__asm__(".section .rodata; .balign 16; asset_$number: .incbin \"$file\"; asset_${number}_end: .byte 0; .previous");
+static const unsigned char asset_${number}[] = {
+#embed "$file" suffix(,)
+    0};
 END
-    echo "extern const char asset_${number}[];"
-    echo "extern const char asset_${number}_end[];"
     number=$((number + 1))
 done
 echo 'const struct asset asset_table[] = {'
@@ -34,7 +34,7 @@ for file in "$@"; do
     etag=$(sha256sum "$file" | cut -c 1-16)
     for path in "/$name" $([ "$name" = index.html ] && echo /); do
         cat <<END
-    {"$path", "$type", "\"$etag\"", asset_$number, asset_${number}_end},
+    {"$path", "$type", "\"$etag\"", (const char *)asset_$number, (const char *)asset_$number + sizeof asset_$number - 1},
 END
     done
     number=$((number + 1))
