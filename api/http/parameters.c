@@ -46,6 +46,11 @@ static bool read_steps(const char *text, size_t size, struct parameters *paramet
     return parameters->steps || text_equals(text, size, "false");
 }
 
+static bool read_pretty(const char *text, size_t size, struct parameters *parameters) {
+    parameters->pretty = size == 0 || text_equals(text, size, "true");
+    return parameters->pretty || text_equals(text, size, "false");
+}
+
 static bool read_consistency(const char *text, size_t size, struct parameters *parameters) {
     parameters->consistency = text_equals(text, size, "stale")   ? NODE_STALE
                               : text_equals(text, size, "lease") ? NODE_LEASE
@@ -90,7 +95,7 @@ static const struct parameter rows[] = {
     {"limit", PARAMETER_LIMIT, "a number from 1 to 1000", read_limit},
     {"session", PARAMETER_SESSION, "a number from 1 to 9007199254740991", read_session},
     {"seq", PARAMETER_SESSION, "a number from 1 to 9007199254740991", read_sequence},
-    {"pretty", PARAMETER_PRETTY, "", NULL},
+    {"pretty", PARAMETER_PRETTY, "true, false or without a value", read_pretty},
     {"q", PARAMETER_QUERY, "", NULL}, /* Any length: taken as it is. */
 };
 enum { ROW_COUNT = sizeof rows / sizeof rows[0] };
@@ -137,10 +142,6 @@ bool parameters_parse(const struct target *target, unsigned known, struct parame
         const struct parameter *row = find(&pair, known);
         if (row == NULL) {
             parameters.has_unknown = (known & PARAMETER_KEYS) == 0;
-            continue;
-        }
-        if (row->bit == PARAMETER_PRETTY) { /* Never rejected, because releases before 1.0.0 accept it in any form. */
-            parameters.pretty = !target_is(pair.value, pair.value_size, "false");
             continue;
         }
         unsigned bit = 1U << (unsigned)(row - rows);

@@ -24,7 +24,7 @@ enum {
     PARAMETER_TRACE = 1 << 9,       /* trace=true|false. */
     PARAMETER_KEYS = 1 << 10,       /* Those of /v1/kv, which its handlers parse. They reject unknown parameters. */
     PARAMETER_STEPS = 1 << 11,      /* steps=true|false. */
-    PARAMETER_PRETTY = 1 << 12,     /* pretty, with any value but false. */
+    PARAMETER_PRETTY = 1 << 12,     /* pretty */
     PARAMETER_PATIENT = 1 << 15     /* The timeout is a minute by default. */
 };
 

@@ -17,8 +17,8 @@ START_TEST(the_configuration_lists_voters_and_learners) {
 }
 END_TEST
 
-START_TEST(pretty_indents_the_response_and_is_never_rejected) {
-    static const char *const targets[] = {"/v1/members?pretty", "/v1/members?pretty=yes", "/v1/members?pretty&pretty=1"};
+START_TEST(pretty_indents_the_response) {
+    static const char *const targets[] = {"/v1/members?pretty", "/v1/members?pretty=", "/v1/members?pretty=true"};
     struct harness *harness = harness_begin();
     harness->node->status.members.count = 1;
     strcpy(harness->node->status.members.list[0].url, "a\": {[, ]}\\");
@@ -37,7 +37,9 @@ START_TEST(pretty_indents_the_response_and_is_never_rejected) {
                     "  \"outgoing\": []\n"
                     "}");
     }
-    struct reply reply = get(harness, "/v1/members?pretty=false");
+    struct reply reply = get(harness, "/v1/members?pretty=yes");
+    check_problem(&reply, 400, "bad_request", NULL);
+    reply = get(harness, "/v1/members?pretty=false");
     check_reply(&reply, 200,
                 "{\"index\":1,\"voters\":[{\"id\":1,\"url\":\"a\\\": {[, ]}\\\\\"}],\"learners\":[],\"outgoing\":[]}");
     harness_end(harness);
@@ -65,7 +67,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, new_member_is_not_ready);
     tcase_add_test(tcase, the_configuration_lists_voters_and_learners);
-    tcase_add_test(tcase, pretty_indents_the_response_and_is_never_rejected);
+    tcase_add_test(tcase, pretty_indents_the_response);
     tcase_add_test(tcase, outside_a_cluster_there_is_none);
 }
 
