@@ -151,12 +151,10 @@ static char *unescape_punctuation(const char *key, size_t key_size) {
     return target;
 }
 
-/* Returns true if the response may come from a node of 0.3.0, which lacks the parameter `key`, or from a proxy that admits
- * only some paths. */
+/* Returns true if the response may come from a proxy that admits only some paths. */
 static bool rejects_key_parameter(const struct exchange_answer *response) {
-    bool is_old_node = response->has_leader && response->status == 400 && !response->has_version;
-    bool is_proxy = !response->has_leader && (response->status == 403 || response->status == 404);
-    return response->end == EXCHANGE_ANSWERED && (is_old_node || is_proxy);
+    return response->end == EXCHANGE_ANSWERED && !response->has_leader &&
+           (response->status == 403 || response->status == 404);
 }
 
 /* Sends a GET to which a node responds with `changed_status` if a proxy has changed the path. Returns true if the path has
@@ -173,7 +171,7 @@ static bool probe_path(struct raftclient *client, struct nodes_entry *node, cons
         stpcpy(response->why, "a proxy has not forwarded the request");
     } else if (response->status == changed_status || (!response->has_leader && changed_status == 400)) {
         response->end = EXCHANGE_REFUSED;
-        stpcpy(response->why, "a proxy would change this key; bypass it, or use raftd 0.4.0 and let /v1/kv/?key= pass");
+        stpcpy(response->why, "a proxy would change this key; bypass it, or let /v1/kv/?key= pass");
     }
     return response->end == EXCHANGE_ANSWERED;
 }

@@ -1,7 +1,6 @@
 #include "api/client/exchange.h"
 
 #include "api/client/clock.h"
-#include "api/client/pause.h"
 
 #include "server/base/authorities.h"
 #include "server/base/expired.h"
@@ -132,8 +131,6 @@ static void take_header(struct exchange_answer *answer, const char *name, size_t
         header_number(value, size, &answer->node);
     } else if (name_size == 11 && strncasecmp(name, "Raft-Leader", 11) == 0) {
         answer->has_leader = header_number(value, size, &answer->leader);
-    } else if (name_size == 12 && strncasecmp(name, "Raft-Version", 12) == 0) {
-        answer->has_version = true;
     } else if (name_size == 10 && strncasecmp(name, "Raft-Index", 10) == 0) {
         header_number(value, size, &answer->index);
     } else if (name_size == 12 && strncasecmp(name, "Raft-Cluster", 12) == 0 && size < sizeof answer->cluster / 2) {
@@ -145,10 +142,6 @@ static void take_header(struct exchange_answer *answer, const char *name, size_t
         header_number(value + skipped, size - skipped - 1, &answer->etag);
     } else if (name_size == 12 && strncasecmp(name, "Content-Type", 12) == 0) {
         answer->is_json = size >= 16 && strncasecmp(value, "application/json", 16) == 0;
-    } else if (name_size == 11 && strncasecmp(name, "Retry-After", 11) == 0) {
-        char text[DIGITS_MAX + 1] = "";
-        memcpy(text, value, size < DIGITS_MAX ? size : DIGITS_MAX);
-        answer->retry_after_ms = pause_retry_after(text);
     }
 }
 
@@ -163,7 +156,6 @@ static size_t read_header(char *line, size_t one, size_t count, void *context) {
         answer->node = answer->leader = answer->index = answer->total = answer->etag = 0;
         answer->has_leader = answer->is_json = false;
         answer->cluster[0] = '\0';
-        answer->retry_after_ms = 0;
         return size;
     }
     const char *colon = memchr(line, ':', size);
@@ -342,11 +334,20 @@ static bool has_expired(CURL *easy, CURLcode code) {
     return code == CURLE_PEER_FAILED_VERIFICATION && expired_is_why(verified);
 }
 
+/* Returns the response's Retry-After in milliseconds, at most an hour, or 0 if it has none. */
+static uint32_t read_retry_after_ms(CURL *easy) {
+    constexpr curl_off_t seconds_max = 3600;
+    curl_off_t seconds = 0;
+    curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &seconds);
+    return seconds > 0 ? (uint32_t)MIN(seconds, seconds_max) * 1000 : 0;
+}
+
 static void conclude(struct course *course, bool ended, CURLcode code, const char *error) {
     struct exchange_answer *answer = course->answer;
     long sent = 0;
     curl_easy_getinfo(course->setting->easy, CURLINFO_REQUEST_SIZE, &sent);
     answer->status = (unsigned)status_of(course->setting->easy);
+    answer->retry_after_ms = read_retry_after_ms(course->setting->easy);
     if (ended && code == CURLE_OK) {
         answer->end = EXCHANGE_ANSWERED;
         return;

@@ -68,7 +68,6 @@ struct exchange_answer {
     unsigned status;                     /* 0: no head came. */
     uint64_t node, leader, index;        /* Headers; 0: none. */
     bool has_leader;                     /* There was a Raft-Leader. */
-    bool has_version;                    /* The response has Raft-Version, as a 400 has since 0.4.0. */
     char cluster[EXCHANGE_CLUSTER_SIZE]; /* The line Raft-Cluster, to be sent back; "": none. */
     uint32_t retry_after_ms;
     uint64_t etag; /* The number in the ETag; 0: none. */

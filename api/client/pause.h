@@ -9,7 +9,4 @@
  * nothing) is never undercut: then chance adds up to a quarter. */
 uint32_t pause_ms(unsigned round, uint32_t retry_after_ms, uint64_t random);
 
-/* A Retry-After in seconds, as milliseconds, at most an hour; 0 when it is none (a date is not looked at). */
-uint32_t pause_retry_after(const char *text);
-
 #endif

@@ -9,14 +9,6 @@ static void copy_string(struct json_span object, const char *name, char *out, si
     }
 }
 
-static bool is_limited_to_operations(struct json_span object, const char *detail) {
-    struct json_span reason;
-    if (json_member(object, "reason", &reason)) {
-        return json_string_is(reason, "limited_to_operations");
-    }
-    return strstr(detail, "the token is limited to operations") == detail; /* A node of 0.9.0 has only this text. */
-}
-
 struct json_span verdict_read_problem(const char *body, size_t size, struct verdict_problem *out_problem) {
     struct verdict_problem problem = {.code = ""};
     struct json_span object, value, refusal = {0};
@@ -29,7 +21,8 @@ struct json_span verdict_read_problem(const char *body, size_t size, struct verd
         }
         json_member_uint64(object, "first_index", UINT64_MAX, &problem.first_index);
         problem.recorded = json_member(object, "recorded", &value) && json_type(value) == JSON_TRUE;
-        problem.is_limited_to_operations = is_limited_to_operations(object, problem.detail);
+        problem.is_limited_to_operations =
+            json_member(object, "reason", &value) && json_string_is(value, "limited_to_operations");
         if (json_member(object, "refusal", &value) && json_type(value) == JSON_OBJECT) {
             refusal = value;
         }

@@ -112,7 +112,6 @@ static bool check_token(const struct tokens *tokens, enum tokens_role needed, co
     return has_role(principal->role, "token", needed, out_problem);
 }
 
-/* The C client of 0.9.0 recognizes a token that is limited to operations by the text of this error, so the text stays. */
 static bool check_route(const struct access_principal *principal, const struct route *route, struct problem *out_problem) {
     const bool has_operations = prefixes_are_operations(principal->prefixes);
     if (principal->prefixes == NULL || (has_operations ? route->allows_operations : route->allows_limited)) {

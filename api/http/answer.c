@@ -61,7 +61,6 @@ static void add_raft_fields(struct fields *fields, const struct request *request
     fields->varying[VARYING_INDEX] = fields->count;
     add_number(fields, "Raft-Index", answer->index != 0 ? answer->index : brief.applied_index);
     add(fields, "Raft-Consistency", answer->consistency);
-    /* Lets a client distinguish its own mistake from a parameter that an older node lacks. */
     add(fields, "Raft-Version", answer->status == 400 ? RAFTD_VERSION : NULL);
     add(fields, "Raft-Ignored", answer->status < 400 && request->ignored.text[0] != '\0' ? request->ignored.text : NULL);
 }

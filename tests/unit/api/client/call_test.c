@@ -204,6 +204,30 @@ START_TEST(nobody_waits_for_a_retry_after_that_lies_beyond_the_end) {
 }
 END_TEST
 
+static const struct {
+    const char *fields;
+    uint32_t ms;
+} retry_afters[] = {
+    {"Retry-After: 120\r\n", 120000},
+    {"Retry-After: 9999999999\r\n", 3600000},
+    {"Retry-After: Fri, 01 Jan 2100 00:00:00 GMT\r\n", 3600000},
+    {"Retry-After: Wed, 21 Oct 2015 07:28:00 GMT\r\n", 0},
+    {"Retry-After: -1\r\n", 0},
+    {"Retry-After: soon\r\n", 0},
+};
+
+START_TEST(retry_after_is_at_most_an_hour_and_applies_to_one_response) {
+    begin_alone((struct raftclient_options){0});
+    fake_answer(&fakes[0], 200, retry_afters[_i].fields, "{}");
+    fake_answer(&fakes[0], 200, LEADS, "{}");
+    call("PUT", "/v1/kv/a", false);
+    ck_assert_uint_eq(client->exchange.retry_after_ms, retry_afters[_i].ms);
+    call("PUT", "/v1/kv/a", false);
+    ck_assert_uint_eq(client->exchange.retry_after_ms, 0);
+    end();
+}
+END_TEST
+
 START_TEST(a_retry_after_is_waited_for) {
     begin_alone((struct raftclient_options){.use_keys = true, .timeout_ms = 60000});
     fake_problem(&fakes[0], 429, "overloaded", "rejected", LEADS "Retry-After: 1\r\n");
@@ -368,7 +392,7 @@ END_TEST
 
 START_TEST(a_fragile_key_is_sent_as_a_parameter) {
     begin_alone((struct raftclient_options){0});
-    fake_problem(&fakes[0], 400, "bad_request", "rejected", LEADS "Raft-Version: 0.4.0\r\n");
+    fake_problem(&fakes[0], 400, "bad_request", "rejected", LEADS);
     is_problem(call("PUT", "/v1/kv//a/../b+&%2F?ttl=1s", false), RAFTCLIENT_REJECTED, "bad_request");
     ck_assert(fake_asked(&fakes[0], 0, "PUT /v1/kv/?key=/a/../b%2B%26%2F&ttl=1s ", ""));
     ck_assert_uint_eq(fake_request_count(&fakes[0]), 1);
@@ -398,10 +422,10 @@ START_TEST(a_prefix_stays_in_the_path_if_its_last_slash_arrives) {
 }
 END_TEST
 
-START_TEST(an_old_node_gets_no_prefix_without_its_last_slash) {
+START_TEST(prefix_is_not_sent_through_a_proxy_that_drops_its_last_slash) {
     begin_alone((struct raftclient_options){0});
     fake_answer(&fakes[0], 200, LEADS, "{}");
-    fake_problem(&fakes[0], 400, "bad_request", "rejected", LEADS);
+    fake_answer(&fakes[0], 403, "", "a proxy's page");
     fake_answer(&fakes[0], 200, LEADS, "{}");
     is_problem(call("DELETE", "/v1/kv/a%2F?prefix", false), RAFTCLIENT_UNAVAILABLE, "unreachable");
     ck_assert(fake_asked(&fakes[0], 2, "GET /v1/whoami%2F ", ""));
@@ -418,9 +442,9 @@ static const struct {
                     {"/v1/kv/.", "GET /v1/kv/%2E?", 400},    {"/v1/kv/a%2541", "GET /v1/kv/%25?", 400},
                     {"/v1/kv/a;b", "GET /v1/kv/%3B?", 400},  {"/v1/kv/a%20", "GET /v1/kv/%20?", 400}};
 
-START_TEST(an_old_node_gets_a_fragile_key_only_if_the_path_keeps_it) {
+START_TEST(fragile_key_passes_a_strict_proxy_only_if_the_path_keeps_it) {
     begin_alone((struct raftclient_options){0});
-    fake_problem(&fakes[0], 400, "bad_request", "rejected", LEADS);
+    fake_answer(&fakes[0], 404, "", "a proxy's page");
     fake_answer(&fakes[0], fragile_keys[_i].changed_status, LEADS, "{}");
     const struct raftclient_answer *response = call("DELETE", fragile_keys[_i].path, false);
     is_problem(response, RAFTCLIENT_UNAVAILABLE, "unreachable");
@@ -441,8 +465,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_fragile_key_is_sent_as_a_parameter);
     tcase_add_test(tcase, an_ordinary_key_stays_in_the_path_even_if_a_proxy_denies_it);
     tcase_add_loop_test(tcase, a_prefix_stays_in_the_path_if_its_last_slash_arrives, 0, 3);
-    tcase_add_test(tcase, an_old_node_gets_no_prefix_without_its_last_slash);
-    tcase_add_loop_test(tcase, an_old_node_gets_a_fragile_key_only_if_the_path_keeps_it, 0,
+    tcase_add_test(tcase, prefix_is_not_sent_through_a_proxy_that_drops_its_last_slash);
+    tcase_add_loop_test(tcase, fragile_key_passes_a_strict_proxy_only_if_the_path_keeps_it, 0,
                         sizeof fragile_keys / sizeof fragile_keys[0]);
     tcase_add_test(tcase, the_leader_is_found_by_an_answer_and_asked_from_then_on);
     tcase_add_test(tcase, all_nodes_are_learnt_from_one);
@@ -456,6 +480,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, what_never_left_is_unavailable);
     tcase_add_test(tcase, a_call_ends_when_its_time_is_over);
     tcase_add_test(tcase, nobody_waits_for_a_retry_after_that_lies_beyond_the_end);
+    tcase_add_loop_test(tcase, retry_after_is_at_most_an_hour_and_applies_to_one_response, 0,
+                        sizeof retry_afters / sizeof retry_afters[0]);
     tcase_add_test(tcase, a_retry_after_is_waited_for);
     tcase_add_test(tcase, a_node_is_told_how_long_it_may_take);
     tcase_add_test(tcase, a_query_says_how_it_wants_to_be_answered);

@@ -42,22 +42,10 @@ START_TEST(what_a_node_asks_for_is_not_undercut) {
 }
 END_TEST
 
-START_TEST(a_retry_after_is_seconds) {
-    ck_assert_uint_eq(pause_retry_after("1"), 1000);
-    ck_assert_uint_eq(pause_retry_after("120"), 120000);
-    ck_assert_uint_eq(pause_retry_after("99999999999999999999"), 3600000);
-    ck_assert_uint_eq(pause_retry_after("0"), 0);
-    ck_assert_uint_eq(pause_retry_after(""), 0);
-    ck_assert_uint_eq(pause_retry_after("-1"), 0);
-    ck_assert_uint_eq(pause_retry_after("Wed, 21 Oct 2026 07:28:00 GMT"), 0);
-}
-END_TEST
-
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, pauses_double_up_to_the_longest);
     tcase_add_test(tcase, chance_takes_up_to_half_off);
     tcase_add_test(tcase, what_a_node_asks_for_is_not_undercut);
-    tcase_add_test(tcase, a_retry_after_is_seconds);
 }
 
 CHECK_MAIN(add_tests)

@@ -202,14 +202,12 @@ START_TEST(without_a_session_nothing_was_proposed) {
 }
 END_TEST
 
-#define LIMITED        "{\"code\":\"forbidden\",\"detail\":\"any text\",\"reason\":\"limited_to_operations\"}"
-#define LIMITED_BY_0_9 "{\"code\":\"forbidden\",\"detail\":\"the token is limited to operations, and may not ...\"}"
+#define LIMITED "{\"code\":\"forbidden\",\"detail\":\"any text\",\"reason\":\"limited_to_operations\"}"
 
 START_TEST(token_that_is_limited_to_operations_switches_to_keys) {
-    const char *denial = _i == 0 ? LIMITED : LIMITED_BY_0_9;
     begin(1, (struct raftclient_options){.connect_ms = 5000});
-    fake_answer(&fakes[0], 403, LEADS, denial);
-    fake_answer(&fakes[0], 403, LEADS, denial);
+    fake_answer(&fakes[0], 403, LEADS, LIMITED);
+    fake_answer(&fakes[0], 403, LEADS, LIMITED);
     for (size_t i = 2; i < 4; i++) {
         fake_answer(&fakes[0], 200, LEADS, DONE("9"));
         is_result(propose("1"), "{}");
@@ -276,7 +274,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_key_of_ones_own_is_sent_as_it_is);
     tcase_add_test(tcase, an_answer_that_is_none_leaves_the_outcome_open);
     tcase_add_test(tcase, without_a_session_nothing_was_proposed);
-    tcase_add_loop_test(tcase, token_that_is_limited_to_operations_switches_to_keys, 0, 2);
+    tcase_add_test(tcase, token_that_is_limited_to_operations_switches_to_keys);
     tcase_add_test(tcase, proposal_that_was_sent_in_a_session_is_not_repeated_with_a_key);
     tcase_add_test(tcase, recorded_rejection_settles_earlier_attempts_and_uses_up_its_number);
     tcase_add_test(tcase, rejection_settles_only_if_recorded_under_a_key);

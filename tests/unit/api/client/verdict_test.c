@@ -150,7 +150,7 @@ static const struct {
     {"{\"reason\":\"limited_to_operations\"}", true},
     {"{\"reason\":\"another\",\"detail\":\"the token is limited to operations\"}", false},
     {"{\"reason\":7}", false},
-    {"{\"detail\":\"the token is limited to operations\"}", true},
+    {"{\"detail\":\"the token is limited to operations\"}", false},
 };
 
 START_TEST(reason_decides_whether_a_token_is_limited_to_operations) {
