@@ -226,7 +226,6 @@ class Page {
         else element("others").hidden = true;
         this.token.answered();
         setAttribute(document.body, "data-locked", "false");
-        setAttribute(document.body, "data-level", own?.level?.reached);
         this.setPulse("live");
         this.doctor.see(this.last, own);
         this.silences.update(this.last, this.time);

@@ -85,8 +85,7 @@ export function groupFindings(all, clients) {
         const group = groups.get(id) ?? groups.set(id, { id, severity: finding.severity, findings: [] }).get(id);
         const twins = group.findings.filter((one) => nameFinding(one) === nameFinding(finding)).length;
         const problem = phraseProblem(finding);
-        const steps = finding.steps ?? [{ command: finding.command }]; // A node before 0.7.0 sends only this line.
-        const shown = { ...finding, problem, steps, id: `${nameFinding(finding)} ${twins}` };
+        const shown = { ...finding, problem, id: `${nameFinding(finding)} ${twins}` };
         const isRootCause = finding.code === id && !finding.node;
         if (isRootCause) group.findings.unshift(shown);
         else group.findings.push(shown);

@@ -32,16 +32,15 @@ export function listFailures(nodes) {
 }
 
 /**
- * Returns null if no node counts requests, as before 0.4.0. `before` is the previous result, which keeps the words steady.
+ * Sums up the requests of all nodes. `before` is the previous result, which keeps the words steady.
  * @param {ClusterNode[]} nodes
  * @param {?ClientVerdict} before
  * @param {number} now
- * @returns {?ClientVerdict}
+ * @returns {ClientVerdict}
  */
 export function judgeClients(nodes, before, now) {
     /** @type {Api.Status["clients"][]} */
     const counts = nodes.flatMap((node) => node.status?.clients ?? []);
-    if (counts.length === 0) return null;
     const failed = sum(counts, "failed_per_second");
     const served = sum(counts, "served_per_second");
     const all = failed + served;

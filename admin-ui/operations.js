@@ -62,7 +62,7 @@ function formatFigures(parts) {
     /** @param {(part: Api.Operation) => number | undefined} read */
     const sum = (read) => parts.reduce((total, part) => total + (read(part) ?? 0), 0);
     const counts = [sum((part) => part.calls), sum((part) => part.refusals), sum((part) => part.errors?.count)];
-    // A node with an older library reports no time.
+    // A program without a library may report no time.
     const timedCalls = sum((part) => part.time_us && part.calls);
     const meanMs = sum((part) => part.time_us) / timedCalls / 1000;
     return [...counts.map(number), timedCalls === 0 ? "–" : meanMs < 0.01 ? "< 0.01 ms" : latency(meanMs)];

@@ -14,8 +14,8 @@ const shortestToldMs = 1000;
 // The end of a downtime and the event "started" are the same start if they are this close.
 const sameStartMs = 2000;
 const newLeaderMs = 10000;
-// How much a node keeps, and how much a version before 0.2.0 does.
-const [kept, keptBefore] = [{ events: 1024, ms: dayMs }, { events: 256, ms: dayMs / 24 - 300000 }];
+// How much a node keeps.
+const kept = { events: 1024, ms: dayMs };
 
 const words = {
     started: () => "started",
@@ -108,12 +108,11 @@ export class TimeLine {
     take({ id, late_ms: lateMs, told }) {
         const now = performance.now() - lateMs;
         const events = told.events.map(({ age_ms: ageMs, ...event }) => ({ ...event, atMs: now - ageMs }));
-        const whole = told.day ? kept : keptBefore;
-        const downtimes = (told.downtimes ?? []).map(({ age_ms: ageMs, duration_ms: ms, voters }) => ({ from: now - ageMs - ms, to: now - ageMs, voters }));
-        const [before, name] = [this.runs.get(id), told.downtimes?.at(-1)?.duration_ms];
+        const downtimes = told.downtimes.map(({ age_ms: ageMs, duration_ms: ms, voters }) => ({ from: now - ageMs - ms, to: now - ageMs, voters }));
+        const [before, name] = [this.runs.get(id), told.downtimes.at(-1)?.duration_ms];
         const isRestarted = before && name !== before.name;
         const earlier = isRestarted ? this.byNode.get(id).slice(-kept.events) : (before?.earlier ?? []);
-        const since = events.length === whole.events || events[0]?.kind === "started" ? events[0].atMs : now - whole.ms;
+        const since = events.length === kept.events || events[0]?.kind === "started" ? events[0].atMs : now - kept.ms;
         this.runs.set(id, { name, earlier });
         // A replaced node has lost its record.
         const firstMs = (downtimes[0]?.to ?? since) - sameStartMs;

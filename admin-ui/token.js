@@ -104,8 +104,7 @@ export class TokenForm {
         this.show(true);
         this.asked = true;
         if (hasUsers()) return `${token && "Your login has ended. "}Enter your name and password, as for etcdctl.`;
-        // A node of 0.9.0 sends no reason.
-        if (body.includes('"reason":"limited_to_operations"') || body.includes("is limited to operations")) {
+        if (body.includes('"reason":"limited_to_operations"')) {
             const limit = `${token ? "That token" : "Your certificate"} may only call some operations of a service`;
             return `${limit}, and is not for this page. Use a token with the role read, write or admin.`;
         }

@@ -14,7 +14,7 @@ const stepsKept = 300;
 const sameSampleMs = 100;
 // A larger change of the offset between a node's clock and the page's means that one of them has jumped.
 const clockJumpMs = 5000;
-// The spans of GET /v1/events. Versions before 0.2.0 have only the first.
+// The spans of GET /v1/events.
 /** @type {["samples" | "hour" | "day", number][]} */
 const levels = [["samples", sampleMs], ["hour", 12 * sampleMs], ["day", 288 * sampleMs]];
 // Each rate is computed from a total since the node started.
@@ -54,35 +54,12 @@ const findLevel = (span) => levels.find(([, ms]) => ms * stepsKept >= span);
 export const stepLengthMs = (span) => findLevel(span)[1];
 
 /**
- * Versions before 0.3.0 have no sample in their status.
- * @param {Api.Status} status
- * @returns {Row}
- */
-function readSample(status) {
-    const { latency_ms: latency, waiting } = status.proposals ?? {};
-    return (
-        status.sample ?? {
-            age_ms: 0,
-            waiting,
-            commit_index: status.commit_index,
-            state_bytes: status.state?.bytes,
-            storage_bytes: status.storage_bytes,
-            snapshot_bytes: status.snapshot?.size_bytes ?? 0,
-            latency_p50_ms: latency?.p50,
-            latency_p99_ms: latency?.p99,
-            disk_write_p50_ms: status.disk_write_ms?.p50,
-            disk_write_p99_ms: status.disk_write_ms?.p99,
-        }
-    );
-}
-
-/**
- * @param {Record<string, number[]> | undefined} samples
+ * @param {Record<string, number[]>} samples
  * @param {number} now
- * @returns {Row[] | undefined}
+ * @returns {Row[]}
  */
 function readSamples(samples, now) {
-    return samples?.age_ms.map((age, at) => ({
+    return samples.age_ms.map((age, at) => ({
         atMs: now - age,
         ...Object.fromEntries(fields.map((name) => [name, samples[name]?.[at]])),
     }));
@@ -143,7 +120,7 @@ function findRate(rows, counter, stepMs) {
  * @param {string} name
  */
 function listRows(recorded, received, name) {
-    const past = recorded?.[name] ?? recorded?.samples ?? [];
+    const past = recorded?.[name] ?? [];
     return [...past, ...(received ?? []).filter(({ atMs }) => !(atMs <= past.at(-1)?.atMs + sameSampleMs))];
 }
 
@@ -257,7 +234,6 @@ export class Series {
             const rows = readSamples(told[name], now);
             /** @param {Row} row */
             const isLost = ({ atMs }) => atMs > now - stepMs * stepsKept && atMs < (rows[0]?.atMs ?? now) - sampleMs / 2;
-            if (!rows) return [name, rows];
             const kept = listRows(this.recorded.get(id), this.received.get(id), name).filter(isLost);
             return [name, [...kept, ...rows]];
         })));
@@ -286,11 +262,11 @@ export class Series {
             const isExpired = now - this.received.get(id)?.at(-1).atMs > dayMs;
             if (isExpired) for (const map of [this.recorded, this.received, this.offsets]) map.delete(id);
         }
-        for (const { id, status } of nodes.filter((node) => node.status)) {
-            const sample = readSample(status);
+        for (const { id, status } of nodes.filter((node) => node.status?.sample)) {
+            const { sample } = status;
             const rows = this.received.get(id) ?? [];
             const atMs = this.placeStatus(id, status.clock, now) - sample.age_ms;
-            if (atMs - rows.at(-1)?.atMs < (status.sample && status.clock ? sameSampleMs : sampleMs)) continue;
+            if (atMs - rows.at(-1)?.atMs < sameSampleMs) continue;
             const commitIndex = canVote({ status }) ? sample.commit_index : null;
             this.received.set(id, [...rows.slice(1 - stepsKept), { ...sample, atMs, commit_index: commitIndex }]);
         }
@@ -300,11 +276,10 @@ export class Series {
      * Returns when a status was written, on the page's clock. Its arrival varies too much for a rate, so the fastest
      * one sets the offset.
      * @param {number} id
-     * @param {Api.Status["clock"] | undefined} clock
+     * @param {Api.Status["clock"]} clock
      * @param {number} now
      */
     placeStatus(id, clock, now) {
-        if (!clock) return now;
         const [offset, known] = [now - clock.elapsed_us / 1000, this.offsets.get(id)];
         this.offsets.set(id, offset >= known && offset < known + clockJumpMs ? known : offset);
         return clock.elapsed_us / 1000 + this.offsets.get(id);

@@ -99,8 +99,6 @@ export class Console {
         for (const kind of Object.keys(kinds)) element(kind).addEventListener("click", () => this.choose(kind));
         element("motion-start").addEventListener("click", () => this.start());
         document.addEventListener("principal", () => this.update());
-        addEventListener("hashchange", redirectOldAddress);
-        redirectOldAddress();
     }
 
     get kind() {
@@ -322,12 +320,6 @@ export class Console {
         if (response?.ok && this.examples.isSql) showResult(members(result).result);
         if (isInLog && isTraced) this.motion.follow(Number(response.headers.get("Raft-Index")));
     }
-}
-
-// Earlier versions had a panel with each of these anchors.
-function redirectOldAddress() {
-    const rest = { "#propose": "/propose", "#query": "/query", "#motion": "", "#slowly": "" }[location.hash];
-    if (rest !== undefined) location.replace(`#/console${rest}`);
 }
 
 /**

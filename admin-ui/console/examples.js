@@ -1,6 +1,5 @@
 // Example commands and queries for the state machines that ship with raftd, and those that a program declares.
 
-import { isLevelZero } from "../data/store.js";
 import { shellQuote } from "../format.js";
 import { items, members } from "../raw.js";
 
@@ -24,30 +23,19 @@ export const harmlessCommand = {
     words: "It sends a command that the service lacks. That is committed like any other, gets 422, and changes no key.",
 };
 
-/**
- * At feature level 0, `set` would finish the upgrade, which cannot be undone. An example must not do that.
- * @param {string} key
- */
-function listWrites(key) {
-    const [first, second] = [{ key, value: "hello" }, { key, value: "good morning" }];
-    if (isLevelZero()) {
-        return {
-            create: { op: "cas", ...first },
-            examples: { put: json({ op: "put", ...first }), cas: json({ op: "cas", ...second, expected: "hello" }) },
-        };
-    }
-    return {
-        create: { op: "set", ...first, if: { absent: true } },
-        examples: { set: json({ op: "set", ...first }), "set if": json({ op: "set", ...second, if: { equals: "hello" } }) },
-    };
-}
-
 // Each function takes the key prefix that the token may use.
 /** @type {Record<string, (prefix: string, key?: string, word?: string) => Examples>} */
 const machines = {
     hashmap: (prefix, key = `${prefix}greeting`) => ({
-        first: { text: json(listWrites(key).create), words: `It creates the key ${json(key)}, unless that exists.` },
-        propose: { ...listWrites(key).examples, delete: json({ op: "delete", key }) },
+        first: {
+            text: json({ op: "set", key, value: "hello", if: { absent: true } }),
+            words: `It creates the key ${json(key)}, unless that exists.`,
+        },
+        propose: {
+            set: json({ op: "set", key, value: "hello" }),
+            "set if": json({ op: "set", key, value: "good morning", if: { equals: "hello" } }),
+            delete: json({ op: "delete", key }),
+        },
         query: {
             get: json({ op: "get", key }),
             list: json({ op: "list", ...(prefix && { prefix }), limit: 100 }),

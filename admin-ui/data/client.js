@@ -121,7 +121,7 @@ export async function runWrite(request) {
         const result = JSON.parse(takeResult(text));
         // etcd omits "succeeded" if it is false.
         const hasFailed = String(request.body).startsWith('{"txn"') && "header" in result;
-        return (result.swapped ?? result.done ?? result.succeeded ?? !hasFailed) ? result : null;
+        return (result.done ?? result.succeeded ?? !hasFailed) ? result : null;
     } catch (error) {
         if (error.status === 412) return null;
         throw error;

@@ -7,9 +7,8 @@ import { makeTable, makeTag } from "../parts.js";
 import { makeProposal, runWrite, send } from "./client.js";
 import { decodeFile, readItems } from "./formats.js";
 import { fail, locate } from "./json.js";
-import { ActionDialog, levelWords } from "./review.js";
+import { ActionDialog } from "./review.js";
 import { makeHint, makeNote, summarize } from "./show.js";
-import { isLevelZero } from "./store.js";
 import { encodeUtf8, toBytes, toByteString } from "./value.js";
 
 /** @typedef {{request: DataRequest, count: number, result?: WriteResult}} Write */
@@ -109,7 +108,7 @@ export class ImportDialog {
     /** @param {number} delayMs */
     async check(delayMs) {
         /** @type {ImportFile} */
-        const about = (this.newest = { warnings: new Set(isLevelZero() ? [levelWords] : []) });
+        const about = (this.newest = { warnings: new Set() });
         const [file] = this.file.files;
         this.dialog.offer(null);
         this.preview.replaceChildren();

@@ -20,9 +20,6 @@ const mostSorted = 1000;
 const typingMs = 250;
 const movingMs = 120; // Until the focused key opens.
 const longestObject = 16 * 1024; // Bytes of a value that is listed to show its Kubernetes kind.
-const upgradeWords =
-    "An earlier raftd created this cluster. " +
-    "raftctl upgrade adds the index of each key's last change; no node can go back afterwards.";
 const manyWords = `Only up to ${number(mostSorted)} keys can be sorted: open a folder, or search.`;
 
 /** @type {Record<string, (one: Entry, other: Entry) => number>} */
@@ -271,10 +268,7 @@ export class KeysView {
         return "";
     }
 
-    /**
-     * Older nodes omit `count`.
-     * @param {number} [count]
-     */
+    /** @param {number} [count] */
     showCount(count) {
         const found = `${number(this.list.entries.length)}${this.list.isComplete ? "" : " or more"} found in `;
         const matches = this.search.value ? found : "";
@@ -433,7 +427,7 @@ export class KeysView {
         this.list.take(query, found);
         this.showCount(found.count);
         this.findUpgrade();
-        return this.words || (found.entries.some(({ isFolder, version }) => !isFolder && !version) ? upgradeWords : "");
+        return this.words || "";
     }
 
     /** @param {KeyPage} page */

@@ -7,11 +7,8 @@ import { makeButton, makeCommand, showDialog } from "../parts.js";
 import { runWrite } from "./client.js";
 import { isSecret } from "./kubernetes.js";
 import { coverIf, makeNote, showDifference } from "./show.js";
-import { isLevelZero } from "./store.js";
 
 const growthMax = 1.1; // A folder that has grown more since its count was shown needs another confirmation.
-export const levelWords =
-    "The earlier raftd that created this cluster lacks this command. Once it is sent, no node can go back to it.";
 
 /**
  * Returns true for Ctrl+Enter, and keeps it from also pressing the button that has the focus by then.
@@ -109,7 +106,6 @@ function listEffects(seen, value, { ttlMs }) {
         value && seen && value.isJson !== seen.value.isJson && `The value becomes ${value.isJson ? "JSON" : "text"}.`,
         value && ttlMs && `The key expires in ${duration(ttlMs / 1000)}.`,
         value && !ttlMs && seen?.endsMs && "The key no longer expires.",
-        isLevelZero() && (!value || ttlMs) && levelWords,
     ].filter(Boolean);
 }
 
@@ -183,7 +179,7 @@ export async function reviewFolderDeletion(store, prefix) {
         };
         dialog.offer(`Delete ${plural(count, "key")}`, write, true);
     };
-    dialog.run(async () => show(await countKeys(), ...(isLevelZero() ? [makeNote("warn", levelWords)] : [])));
+    dialog.run(async () => show(await countKeys()));
     await dialog.closed;
     return deleted;
 }

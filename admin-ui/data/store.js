@@ -121,7 +121,7 @@ export class Store {
      * @param {Expiry} expiry
      */
     saveRequest(id, value, seen, expiry) {
-        const needsCommand = !this.pathOf(id) || expiry.lease || isBinary(value) || !this.hasVersion(seen);
+        const needsCommand = !this.pathOf(id) || expiry.lease || isBinary(value) || seen?.version === 0;
         if (needsCommand) return makeProposal(this.saveCommand(id, value, seen, expiry));
         const precondition = seen ? { "If-Match": `"${seen.version}"` } : { "If-None-Match": "*" };
         return this.putRequest(id, value, expiry.ttlMs, precondition);
@@ -147,7 +147,7 @@ export class Store {
      * @param {Entry} seen
      */
     deleteRequest(id, seen) {
-        const path = this.hasVersion(seen) && this.pathOf(id);
+        const path = seen.version && this.pathOf(id);
         return path
             ? makeWrite("DELETE", path, { "If-Match": `"${seen.version}"` })
             : makeProposal(this.deleteCommand(id, seen));
@@ -170,14 +170,14 @@ export class Store {
  * @param {string} now
  */
 const toPageMs = (ends, now) => ends && performance.now() + (Number(ends) - Number(now));
-/** @param {Entry | undefined} seen */
+/**
+ * A key has no version while the state is at feature level 0.
+ * @param {Entry | undefined} seen
+ */
 function condition(seen) {
     if (!seen) return '"absent":true';
     return seen.version ? `"modified":${seen.version}` : `"equals":${toJson(seen.value)}`;
 }
-
-// A cluster that an earlier raftd has created stays at this level until it gets a newer command.
-export const isLevelZero = () => document.body.dataset.level === "0";
 
 class HashmapStore extends Store {
     versionName = "Changed at index";
@@ -190,8 +190,6 @@ class HashmapStore extends Store {
     toByteString = (id) => toByteString(encodeUtf8(id));
     /** @param {{text: string}} response */
     parseValue = ({ text }) => fromJson(text);
-    /** @param {Entry} [seen] */
-    hasVersion = (seen) => (seen ? Boolean(seen.version) : !isLevelZero());
 
     /** @param {KeyFilter} filter */
     listQuery({ prefix, after, folders = "", contains, limit, longest }) {
@@ -235,17 +233,12 @@ class HashmapStore extends Store {
     }
 
     /**
-     * Older members lack `set`.
      * @param {string} id
      * @param {Value} value
      * @param {Entry | undefined} seen
      * @param {Expiry} expiry
      */
     saveCommand(id, value, seen, { ttlMs }) {
-        if (!ttlMs && !seen?.version) {
-            const expected = seen ? `,"expected":${toJson(seen.value)}` : "";
-            return `{"op":"cas","key":${quote(id)},"value":${toJson(value)}${expected}}`;
-        }
         return `${this.putOperation(id, value, { ttlMs }).slice(0, -1)},"if":{${condition(seen)}}}`;
     }
 
@@ -315,7 +308,6 @@ class EtcdStore extends Store {
     toByteString = (id) => id;
     /** @param {{bytes: Uint8Array}} response */
     parseValue = ({ bytes }) => fromBytes(bytes);
-    hasVersion = () => true;
 
     /** @param {KeyFilter} filter */
     listQuery({ prefix, after, folders = "", contains = "", limit, longest }) {

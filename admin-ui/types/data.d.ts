@@ -96,7 +96,6 @@ interface KeyCodec {
     toText(id: string): string | null;
     toByteString(id: string): string;
     parseValue(response: { text: string; bytes: Uint8Array }): Value;
-    hasVersion(seen?: Entry): boolean;
     listQuery(filter: KeyFilter): string;
     parseList(result: string): KeyPage;
     readAtomically(id: string, revision?: number): Promise<Entry | undefined>;

@@ -74,15 +74,6 @@ class Findings(AdviceCase):
                 self.assert_fits_and_is_accessible()
                 self.keep_picture(f"finding-open-{width}")
 
-    def test_the_advice_of_an_older_node_is_shown_whole_and_is_not_offered_to_copy(self):
-        clauses = ["systemctl status raftd   # on its machine", "if it is lost for good: curl -X DELETE http://localhost:8001/v1/members/20000"]
-        finding = {**make_problem([], "member_silent"), "command": "; ".join(clauses)}
-        del finding["steps"]
-        self.open_with([finding], width=390)
-        self.assertEqual(clauses, self.browser.run(VISIBLE_TEXT, ".cure").split("\n"))
-        self.assert_fits_and_is_accessible()
-        self.assert_quiet_console()
-
     def test_only_the_command_is_copied(self):
         start = "docker compose start node2 node3"
         resize = "server/package/resize.sh 5 -p shop"

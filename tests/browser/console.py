@@ -1,12 +1,10 @@
-"""Tests of the Console: its commands to copy, its addresses, and its examples for each state machine."""
+"""Tests of the Console: its commands to copy, and its examples for each state machine."""
 
 import json
 import subprocess
-from unittest import mock
 
 from cluster import Cluster
 from page_case import PageCase
-from stand_in import PICTURES, picture_fine
 
 BUILD_COMMAND = ("const [body, done] = arguments;"
                  "import(`${location.origin}/curl.js`).then(({ curlCommand }) => done(curlCommand({ method: 'POST', path: 'v1/query', body })))")
@@ -32,28 +30,13 @@ class Console(PageCase):
         self.browser.type_into("#console-text", "other")
         self.assertEqual(f"""curl {self.url}/v1/query -d '{{"op":"count"}}'""", self.browser.text("#console .curl code"))
 
-    def test_examples_teach_set_unless_that_would_finish_an_upgrade(self):
-        def make_picture(last):
-            picture = picture_fine(last)
-            picture["nodes"][0]["status"]["level"] = {"reached": level, "known": 1}
-            return picture
-
-        for level, operations, first in ((1, ["set", "set", "delete"], {"op": "set", "if": {"absent": True}}),
-                                         (0, ["put", "cas", "delete"], {"op": "cas"})):
-            with self.subTest(level=level), mock.patch.dict(PICTURES, fine=make_picture):
-                self.open_page(place="#/console")
-                self.wait_for_words("#motion-offer", "unless")
-                self.assertEqual(operations, [json.loads(text)["op"] for text in self.browser.run(EXAMPLES, "propose")])
-                self.browser.click("#motion-start")
-                sent = self.browser.run("return document.getElementById('console-text').value")
-                self.assertEqual({"key": "greeting", "value": "hello", **first}, json.loads(sent))
-
-    def test_old_anchors_lead_to_the_console(self):
-        self.open_page(place="#query")
-        self.wait_for_words("#console-send", "Query")
-        self.browser.run("location.hash = '#propose'")
-        self.wait_for_words("#console-send", "Propose")
-        self.assertEqual(f"{self.url}/#/console/propose", self.href())
+    def test_examples_teach_set_and_the_invitation_overwrites_nothing(self):
+        self.open_page(place="#/console")
+        self.wait_for_words("#motion-offer", "unless")
+        self.assertEqual(["set", "set", "delete"], [json.loads(text)["op"] for text in self.browser.run(EXAMPLES, "propose")])
+        self.browser.click("#motion-start")
+        sent = self.browser.run("return document.getElementById('console-text').value")
+        self.assertEqual({"op": "set", "key": "greeting", "value": "hello", "if": {"absent": True}}, json.loads(sent))
 
 
 class ConsoleOfMachines(PageCase):

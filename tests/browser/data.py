@@ -256,8 +256,6 @@ class HashmapData(DataCase):
         self.wait_for_words("dialog[open]", "may have been applied")
         self.confirm("Save")
         self.assertEqual(("y", True), (self.meta("b")["value"], "expires_ms" in self.meta("b")))
-        self.browser.run("document.body.dataset.level = '0'; document.querySelector('#data .remove').click()")
-        self.wait_for_words("dialog[open]", "no node can go back")
         self.assert_quiet_console()
 
     def test_a_concurrent_change_is_shown_before_it_can_be_overwritten(self):

@@ -36,7 +36,7 @@ class HistoryOfNodes(PageCase):
                          "list.dispatchEvent(new Event('change'))", minutes)
 
     def test_charts_begin_with_the_samples_that_the_nodes_recorded(self):
-        self.stand_in.samples = 120  # Like a raftd version that reports no hourly or daily samples.
+        self.stand_in.samples = 120
         self.open_page()
         self.select_span("5")
         wait_for(lambda: len(self.chart_points("log")) > 100, PATIENCE, "two minutes of points")

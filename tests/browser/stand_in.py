@@ -10,6 +10,7 @@ import argparse
 import copy
 import http.server
 import json
+import math
 import pathlib
 import re
 import sys
@@ -50,7 +51,7 @@ def make_status(node_id, role, term, last, *, commit=None, applied=None, leader=
     voters = [{"id": i, "url": node_address(i)} for i in range(1, size + 1)]
     status = {
         "id": node_id, "url": node_address(node_id), "client_url": f"http://localhost:800{node_id}",
-        "cluster_id": "4b1f0c6e92d74e0ab7f35f0d6a1c88e2", "incarnation": f"{node_id:016x}", "version": "0.1.0",
+        "cluster_id": "4b1f0c6e92d74e0ab7f35f0d6a1c88e2", "incarnation": f"{node_id:016x}", "version": "2.0.0",
         "machine": "hashmap", "role": role, "term": term, "voted_for": leader,
         "leader": {"id": leader, "url": node_address(leader)} if leader else None,
         "first_index": 1, "last_index": last, "last_term": term, "commit_index": commit,
@@ -63,7 +64,8 @@ def make_status(node_id, role, term, last, *, commit=None, applied=None, leader=
                       if begin <= last and run > 0],
         "proposals": {"waiting": 3, "latency_ms": {"p50": 0.9, "p99": 3.1}}, "events": 3,
         "clients": make_clients(100),
-        "level": {"reached": 0, "known": 1 if node_id < 3 else 0},
+        "level": {"reached": 7, "known": 7},
+        "clock": {"elapsed_us": time.monotonic_ns() // 1000, "wall_ms": time.time_ns() // 1_000_000},
     }
     status.update(more)
     return status
@@ -448,7 +450,7 @@ class StandIn:
         self.failover = None  # The answer of GET /v1/failover; None: there was none.
         self.streams = 0  # Open now.
         self.downtimes = {}  # By the ID of a node.
-        self.samples = 0  # So many seconds each node tells of its past; 0: as a node that knows nothing of them.
+        self.samples = 0  # So many seconds each node tells of its past.
         self.night = False  # Whether each tells of the last day.
         self.totals = {}  # By node: the time and the counters of its newest sample.
         self.keys = []  # The Idempotency-Key of each proposal.
@@ -685,11 +687,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
                 self.house.streams -= 1
 
     def make_past(self, node):
-        told = {"id": node["id"], "events": make_events(node)}
-        if node["id"] in self.house.downtimes:
-            told["downtimes"] = self.house.downtimes[node["id"]]
-        if self.house.samples:
-            samples = told["samples"] = make_samples(self.house.samples, node["status"]["sample"])
+        told = {"id": node["id"], "events": make_events(node), "downtimes": self.house.downtimes.get(node["id"], [])}
+        for name, step in ("samples", 1), ("hour", 12), ("day", 288):
+            samples = told[name] = make_samples(math.ceil(self.house.samples / step), node["status"]["sample"], step)
             if node["id"] == 3:  # It came back half a minute ago, and got at once what it had missed.
                 samples["commit_index"] = [0 if age > 30_000 else index for age, index in zip(samples["age_ms"], samples["commit_index"])]
         if self.house.night:
@@ -699,7 +699,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         return {"id": node["id"], "late_ms": 5, "told": told}
 
     def answer_keys(self):
-        """Two keys that never change, as an older node lists them: without folders."""
+        """Two keys that never change. The list has no folders."""
         if self.headers["If-None-Match"] == '"keys"':
             self.answer(304, "application/json", b"", ETag='"keys"')
             return

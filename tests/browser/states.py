@@ -117,8 +117,8 @@ class DesignedStates(PageCase):
             self.assertEqual(commands, wait_for(self.findings, PATIENCE, "the finding")[0]["commands"])
 
     def test_failed_link_is_named_and_no_fault_tolerance_is_claimed(self):
-        finding = {"severity": "problem", "code": "partly_unreachable", "node": 3, "evidence": "none", "command": "none",
-                   "problem": "node 1 cannot call node 3 at http://node3:8001"}
+        finding = {"severity": "problem", "code": "partly_unreachable", "node": 3, "evidence": "none",
+                   "problem": "node 1 cannot call node 3 at http://node3:8001", **make_cure({"words": "check the network"})}
         with mock.patch("stand_in.make_findings", lambda picture: {**picture, "findings": [finding]}):
             self.open_page()
             self.wait_for_words("#findings", "Node 1 cannot call node 3 at http://node3:8001")

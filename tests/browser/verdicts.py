@@ -30,7 +30,8 @@ import(`${location.origin}/charts/series.js`).then(({ Series }) => {
     const series = new Series();
     for (const [at, samples] of updates.entries()) {
         performance.now = () => 1e9 + 1000 * at;
-        series.take(samples.map((sample, id) => ({ id, status: sample && { sample: { age_ms: 0, commit_index: 9, ...sample } } })));
+        const clock = { elapsed_us: 1e6 * at };
+        series.take(samples.map((sample, id) => ({ id, status: sample && { clock, sample: { age_ms: 0, commit_index: 9, ...sample } } })));
     }
     done([series.steps(span).map((step) => step[field]).slice(-updates.length), series.readNow()]);
 }).catch((error) => done(String(error)));
@@ -267,20 +268,6 @@ class Verdicts(PageCase):
                 self.stand_in.state = name
                 self.wait_for_state(state_name)
                 self.assertLessEqual(self.browser.run("return document.getElementById('banner').offsetHeight"), 68, name)
-
-    def test_nodes_of_an_earlier_release_get_no_claim_about_their_clients(self):
-        def make_old(state, make=self.stand_in.picture):
-            picture = make(state)
-            for status in (node["status"] for node in picture["nodes"]):
-                del status["clients"], status["sample"]["served"], status["sample"]["failed"]
-            return picture
-
-        self.stand_in.picture = make_old
-        self.open_page(place="#/")
-        self.wait_for_state("fine")
-        self.wait_for_words("#glance-latency b", "3.10 ms")
-        self.assertEqual(["All 3 nodes are up", "–"], [self.browser.text(part) for part in ("h1", "#glance-rate b")])
-        self.assert_quiet_console()
 
     def test_the_captions_of_the_strip_keep_apart_and_its_charts_line_up(self):
         state = {"bytes": 1023 << 10, "max_bytes": 9 << 30, "full": False}
