@@ -2,21 +2,24 @@
 
 import { items, members } from "../raw.js";
 import { fail, matchAt, skipSpace, skipValue } from "./json.js";
-import { decodeUtf8, fromBase64, fromJson } from "./value.js";
+import { fromBase64, fromJson } from "./value.js";
 
 /**
- * Returns the text with LF as the line end. Without a byte order mark, a zero in the first character means UTF-16.
+ * Returns the text without a byte order mark, and with LF as the line end.
  * @param {Uint8Array} bytes
- * @param {Set<string>} warnings
+ * @param {string} encoding A label of TextDecoder.
  */
-export function decodeFile(bytes, warnings) {
-    const [first, second] = bytes;
-    const utf16 = first === 0 || first === 0xfe ? "utf-16be" : second === 0 || second === 0xfe ? "utf-16le" : null;
-    const unicode = utf16 ? new TextDecoder(utf16).decode(bytes) : decodeUtf8(bytes);
-    const text = unicode ?? new TextDecoder("windows-1252").decode(bytes);
-    if (text.includes("\0")) throw new Error("It is not text.");
-    if (unicode === null) warnings.add("The file is not UTF-8, and was read as Windows-1252.");
-    return text.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n");
+export function decodeFile(bytes, encoding) {
+    const advice = "Enter the file's encoding, such as UTF-16LE or Windows-1252.";
+    let text;
+    try {
+        text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    } catch (error) {
+        if (error instanceof RangeError) throw new Error(`The encoding "${encoding}" is unknown. ${advice}`);
+    }
+    // ASCII in UTF-16 is also valid UTF-8, with a NUL in each character.
+    if (text === undefined || text.includes("\0")) throw new Error(`It is not text in ${encoding}. ${advice}`);
+    return text.replace(/\r\n?/g, "\n");
 }
 
 // -- .env, with the same values as api/raftctl/keys/key_file.c

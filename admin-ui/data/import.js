@@ -18,6 +18,7 @@ const previewRows = 100;
 const batchBytes = 512 * 1024;
 const envelopeBytes = 64; // Of a transaction, around its operations.
 const typingMs = 300;
+const defaultEncoding = "UTF-8";
 
 /**
  * Throws a TextError if the cluster would reject the item.
@@ -88,14 +89,17 @@ export class ImportDialog {
         this.dialog = new ActionDialog("Import a file");
         this.file = make("input", { type: "file", name: "file" });
         this.prefix = make("input", { name: "prefix", placeholder: "none", autocapitalize: "off" });
+        this.encoding = make("input", { name: "encoding", placeholder: defaultEncoding, autocapitalize: "off" });
         const formats = "An export of raftd or Consul, the output of etcdctl get -w json, a JSON object, or .env.";
         this.words = make("div", { class: "stack", role: "status" }, makeHint(formats));
         this.preview = make("div");
         const fileField = make("label", { class: "wide" }, "File", this.file);
+        const encodingField = make("label", { class: "wide" }, "Encoding", this.encoding);
         const prefixField = make("label", { class: "wide" }, "Prefix for each key", this.prefix);
-        const fields = make("div", { class: "fields" }, fileField, prefixField);
+        const fields = make("div", { class: "fields" }, fileField, encodingField, prefixField);
         this.dialog.body.append(fields, this.words, this.preview);
         this.file.addEventListener("change", () => this.check(0));
+        this.encoding.addEventListener("input", () => this.check(typingMs));
         this.prefix.addEventListener("input", () => {
             this.hasOwnPrefix = true;
             this.check(typingMs);
@@ -121,7 +125,8 @@ export class ImportDialog {
             /** @type {Api.Status} */
             const status = JSON.parse((await send({ path: "v1/status" })).text);
             about.limits = status.accepts;
-            about.text = decodeFile(new Uint8Array(await file.arrayBuffer()), about.warnings);
+            const encoding = this.encoding.value.trim() || defaultEncoding;
+            about.text = decodeFile(new Uint8Array(await file.arrayBuffer()), encoding);
             const items = this.readFile(about);
             const previewed = [...items].slice(0, previewRows);
             const rows = await Promise.all(previewed.map(([id, item]) => this.makeRow(id, item, about.warnings)));
@@ -186,7 +191,7 @@ export class ImportDialog {
     // After an error, another call continues with the same request.
     async writeAll() {
         const { dialog, total } = this;
-        this.file.disabled = this.prefix.disabled = true;
+        this.file.disabled = this.encoding.disabled = this.prefix.disabled = true;
         dialog.confirm.textContent = "Continue";
         dialog.cancel.textContent = "Close";
         while (dialog.node.open && (this.pending ??= (await this.writes.next()).value)) {

@@ -28,7 +28,7 @@ export function toByteString(bytes) {
 /** @param {string} text */
 export const fromByteString = (text) => new Uint8Array(text.length).map((zero, at) => text.charCodeAt(at));
 /** @param {Uint8Array} bytes */
-export const toHex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
+export const toHex = (bytes) => bytes.toHex().replace(/..(?=.)/g, "$& ");
 
 /**
  * @param {Uint8Array} bytes
@@ -37,7 +37,7 @@ export const toHex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).pa
 export const fromBytes = (bytes) => ({ text: decodeUtf8(bytes), isJson: false, bytes });
 /** @param {string} [base64] */
 export const fromBase64 = (base64 = "") =>
-    fromBytes(fromByteString(atob(base64.replaceAll("-", "+").replaceAll("_", "/"))));
+    fromBytes(Uint8Array.fromBase64(base64.replaceAll("-", "+").replaceAll("_", "/")));
 
 /**
  * A string with a lone surrogate stays JSON, because it has no UTF-8 form.
@@ -52,7 +52,7 @@ export function fromJson(json) {
 /** @param {Value} value */
 export const toBytes = (value) => value.bytes ?? encodeUtf8(value.text);
 /** @param {Value} value */
-export const toBase64 = (value) => btoa(toByteString(toBytes(value)));
+export const toBase64 = (value) => toBytes(value).toBase64();
 /** @param {Value} value */
 export const toJson = (value) => (value.isJson ? value.text : JSON.stringify(value.text));
 

@@ -11,6 +11,15 @@ interface String {
     toWellFormed(): string;
 }
 
+interface Uint8Array {
+    toBase64(): string;
+    toHex(): string;
+}
+
+interface Uint8ArrayConstructor {
+    fromBase64(base64: string): Uint8Array;
+}
+
 interface Element {
     ariaInvalid: string | null;
     checkVisibility(): boolean;

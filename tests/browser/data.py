@@ -476,11 +476,25 @@ class HashmapData(DataCase):
         self.wait_for_words("#data .count", "2,500 keys")
         self.put("many/2", "v" * 3000)
         self.press("Import")
-        self.choose_file(f"1=één€\r\nmany/NEW='x'\r\n2={'v' * 3000}".encode("cp1252"))
-        for words in ("many/1\téén€\toverwrites\nmany/many/NEW\tx\tnew", "v\tsame value", "Windows-1252", "already begin with the prefix"):
+        self.choose_file(f"1=één€\r\nmany/NEW='x'\r\n2={'v' * 3000}".encode())
+        for words in ("many/1\téén€\toverwrites\nmany/many/NEW\tx\tnew", "v\tsame value", "already begin with the prefix"):
             self.wait_for_words("dialog[open]", words)
         self.confirm("Import 3 keys")
         self.assertEqual(["één€".encode(), b"x"], [self.read("many/1"), self.read("many/many/NEW")])
+
+    def test_a_file_in_another_encoding_is_imported_only_after_that_is_named(self):
+        self.open_data()
+        for key, value, encoding in ("price", "5 €", "Windows-1252"), ("plain", "text", "UTF-16LE"):
+            self.press("Import")
+            self.choose_file(f"{key}={value}\r\n".encode(encoding))
+            self.wait_for_words("dialog[open]", "It is not text in UTF-8. Enter the file's encoding")
+            self.assertFalse(self.browser.run(PRESS_BUTTON, "Import"))
+            self.check_viewports("import-encoding")
+            self.set_field("encoding", "ANSI")
+            self.wait_for_words("dialog[open]", 'The encoding "ANSI" is unknown')
+            self.set_field("encoding", encoding)
+            self.confirm("Import 1 key")
+            self.assertEqual(value.encode(), self.read(key))
 
     def test_an_import_warns_of_timers(self):
         self.open_data()

@@ -32,21 +32,25 @@ Promise.all([import("./data/json.js"), import("./data/diff.js")]).then(([json, d
 });
 """
 
-# Returns [format, [key, value, TTL], ...] for each file in base64, or its error.
+# Returns [format, [key, value, TTL], ...] for each file, or its error. A file is its base64 and the name of an encoding.
 READ_FILES = """
 const [files, done] = arguments;
-Promise.all([import("./data/formats.js"), import("./data/json.js")]).then(([{ decodeFile, readItems }, { locate }]) => done(files.map((file) => {
+Promise.all([import("./data/formats.js"), import("./data/json.js")]).then(([{ decodeFile, readItems }, { locate }]) => done(files.map(([file, encoding]) => {
     const about = { warnings: new Set() };
-    const text = decodeFile(Uint8Array.from(atob(file), (one) => one.charCodeAt(0)), about.warnings);
+    let text;
     try {
+        text = decodeFile(Uint8Array.fromBase64(file), encoding);
         const items = [...readItems(text, about)];
         return [about.format, ...items.map(({ key, value, ttlMs }) => [key.text, value.text, ttlMs || 0])];
     } catch (error) {
-        return `${locate(text, error.at).line}: ${error.message}`;
+        return text === undefined ? error.message : `${locate(text, error.at).line}: ${error.message}`;
     }
 })));
 """
 
+# Python's codecs, and the names that a user enters for them.
+ENCODINGS = {"utf-8": "UTF-8", "utf-8-sig": "UTF-8", "utf-16": "UTF-16", "utf-16-le": "UTF-16LE", "utf-16-be": "UTF-16BE",
+             "cp1252": "Windows-1252", "gb18030": "gb18030"}
 ONE_KEY = ["a", "é", 0]
 VALID_FILES = {
     '# note\nexport a = é # note\nb="1\\n\n2" \nc=\'it\'\\\'\'s\'\nd=\ne=x#y':
@@ -81,14 +85,20 @@ INVALID_FILES = {
 
 class DataParts(PageCase):
     def read_files(self, files):
-        return self.browser.run_async(READ_FILES, [base64.b64encode(file).decode() for file in files])
+        return self.browser.run_async(READ_FILES, [(base64.b64encode(file).decode(), encoding) for file, encoding in files])
 
     def test_json_errors_differences_line_ends_and_files_to_import(self):
         self.open_page(place="#/data")
         self.assertEqual([[], "new\r\na\r\nc\rD\r\nmore\r\n"], self.browser.run_async(CHECK_PROPERTIES))
-        encodings = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "cp1252")
         for text, expected in VALID_FILES.items():
-            files = [text.replace("\n", end).encode(encoding) for encoding in encodings for end in ("\n", "\r\n", "\r")]
+            files = [(text.replace("\n", end).encode(codec), name) for codec, name in ENCODINGS.items() for end in ("\n", "\r\n", "\r")]
             self.assertEqual([expected] * len(files), self.read_files(files), json.dumps(text))
-        for expected, error in zip(INVALID_FILES.values(), self.read_files(text.encode() for text in INVALID_FILES)):
+        for expected, error in zip(INVALID_FILES.values(), self.read_files((text.encode(), "UTF-8") for text in INVALID_FILES)):
             self.assertEqual(expected, error[:len(expected)])
+
+    def test_no_encoding_is_guessed(self):
+        self.open_page(place="#/data")
+        files = [text.encode(codec) for text in ("a=1", "a=é") for codec in ("utf-16", "utf-16-le", "utf-16-be", "utf-32")]
+        files.append("a=é".encode("cp1252"))
+        errors = self.read_files((file, "UTF-8") for file in files)
+        self.assertEqual(["It is not text in UTF-8. Enter the file's encoding, such as UTF-16LE or Windows-1252."] * len(files), errors)
