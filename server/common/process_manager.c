@@ -310,7 +310,7 @@ struct service_command service_format_command(const struct service *service, enu
     struct service_command command = {.form = SERVICE_TEMPLATE};
     if (action == SERVICE_REPLACE || action == SERVICE_REBUILD) {
         snprintf(command.text, sizeof command.text, "%sraftd --id %" PRIu64 " --replace ...",
-                 action == SERVICE_REBUILD ? "mv DIR DIR.old; " : "", id);
+                 action == SERVICE_REBUILD ? "mv DIR DIR.old && " : "", id);
     } else if (action > SERVICE_LOG) {
         snprintf(command.text, sizeof command.text, "%s", data_commands[action]);
     } else {

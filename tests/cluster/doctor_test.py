@@ -180,7 +180,7 @@ class Doctor(ClusterTest):
         shutil.rmtree(third.directory)
         third.start()
         found = self.expect(first, ("no_leader", None), ("lost_disk", 2), ("lost_disk", 3))
-        self.assertRegex(found["no_leader", None]["command"], "^server/package/recover.sh node1 -p shop   # only if")
+        self.assertRegex(found["no_leader", None]["command"], "^only if [^#]*: server/package/recover.sh node1 -p shop   # ")
         wait_for(lambda: self.findings(third)["waiting", 3]["command"].startswith("docker compose exec -T node1 raftd doctor   # "),
                  "an empty node refers to the survivor")
 
@@ -292,7 +292,7 @@ class Doctor(ClusterTest):
         os.rename(patient.directory + ".copy", patient.directory)
         patient.start()
         cure = self.expect(leader, ("forgot_entries", patient.number))["forgot_entries", patient.number]["command"]
-        self.assertIn(f"mv DIR DIR.old; raftd --id {patient.number} --replace", cure)
+        self.assertIn(f"mv DIR DIR.old && raftd --id {patient.number} --replace", cure)
         patient.kill()
         shutil.rmtree(patient.directory)
         patient.arguments.append("--replace")

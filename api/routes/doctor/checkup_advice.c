@@ -1,5 +1,5 @@
-/* Builds the steps of a finding, and joins them into one line: "WORDS: COMMAND   # REMARK; WORDS: COMMAND". Under compose,
- * all nodes are on one machine and have known names, so each command runs as it is. */
+/* Builds the steps of a finding, and joins them into one line. Under compose, all nodes are on one machine and have known
+ * names, so each command runs as it is. */
 #include "api/routes/doctor/checkup.h"
 
 #include "server/base/text.h"
@@ -9,8 +9,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-
-#define REMARK "   # "
 
 /* -- Commands -- */
 
@@ -166,11 +164,11 @@ void checkup_add_text(struct checkup_finding *found, const char *format, ...) {
 
 void checkup_add_command(struct checkup_finding *found, struct service_command command) {
     if (found->step_count == 0 || get_last_step(found)->command.form == SERVICE_WORDS) {
-        checkup_add_step(found, STEP_PLAIN, command, "%s", "");
+        checkup_add_step(found, STEP_PLAIN, command, "%s", found->step_count > 0 ? "then" : "");
         return;
     }
     struct service_command *last = &get_last_step(found)->command;
-    append_part(last->text, sizeof last->text, "; ", command.text);
+    append_part(last->text, sizeof last->text, " && ", command.text);
     last->form = last->form == SERVICE_RUNNABLE ? command.form : last->form;
 }
 
@@ -189,7 +187,7 @@ static void describe_command(struct checkup_finding *found, unsigned flags, cons
     if (step->words[0] != '\0') {
         checkup_remark(found, "%s", words);
     } else {
-        step->flags |= flags | STEP_WORDS_LAST;
+        step->flags |= flags;
         checkup_say(step->words, "%s", words);
     }
 }
@@ -223,9 +221,9 @@ void checkup_advise_there(const struct checkup *checkup, struct checkup_finding 
 
 void checkup_advise_tool(const struct checkup *checkup, struct checkup_finding *found, const char *tool,
                          const char *place) {
-    found->step_count = 0;
-    checkup_add_step(found, STEP_WORDS_LAST, checkup_format_command(SERVICE_RUNNABLE, "%s", tool), "on %s",
-                     checkup_is_under_compose(checkup) ? "Docker's machine" : place);
+    char words[CHECKUP_TEXT_SIZE];
+    checkup_say(words, "on %s", checkup_is_under_compose(checkup) ? "Docker's machine" : place);
+    checkup_advise_step(checkup, found, words, checkup_format_command(SERVICE_RUNNABLE, "%s", tool));
 }
 
 void checkup_advise_text(struct checkup_finding *found, const char *format, ...) {
@@ -239,21 +237,21 @@ void checkup_advise_text(struct checkup_finding *found, const char *format, ...)
 
 /* -- The steps as one line -- */
 
-static const char *choose_comment_separator(const char *line) {
-    return strstr(line, REMARK) != NULL ? "; " : REMARK;
+/* Appends "WORDS: COMMAND", or the one that the step has. */
+static void append_step(char *text, size_t capacity, const struct checkup_step *step) {
+    append_part(text, capacity, "; ", step->words);
+    append_part(text, capacity, step->words[0] != '\0' ? ": " : "; ", step->command.text);
 }
 
-static void append_step(char *line, size_t capacity, const struct checkup_step *step) {
-    const char *separator = (step->flags & STEP_IN_COMMENT) != 0 ? choose_comment_separator(line) : "; ";
-    if ((step->flags & STEP_WORDS_LAST) != 0 || step->words[0] == '\0') {
-        append_part(line, capacity, separator, step->command.text);
-        append_part(line, capacity, choose_comment_separator(line), step->words);
-    } else {
-        append_part(line, capacity, separator, step->words);
-        append_part(line, capacity, ": ", step->command.text);
+/* Writes "WORDS: COMMAND   # REMARK; WORDS: COMMAND; REMARK". All that follows the first step is a comment, so a shell runs
+ * at most that step, and only if it has no words: those may name a condition or a place, which the reader must check. */
+static void join_steps(struct checkup_finding *found) {
+    char comment[CHECKUP_COMMAND_SIZE] = "";
+    for (size_t i = 0; i < found->step_count; i++) {
+        append_step(i == 0 ? found->command : comment, CHECKUP_COMMAND_SIZE, &found->steps[i]);
+        append_part(comment, sizeof comment, "; ", found->steps[i].remark);
     }
-    append_part(line, capacity, (step->flags & STEP_OWN_COMMENT) != 0 ? REMARK : choose_comment_separator(line),
-                step->remark);
+    append_part(found->command, sizeof found->command, "   # ", comment);
 }
 
 /* Names the options as the operator sets them, and quotes IPv6 URLs, whose brackets some shells take for a pattern. */
@@ -273,10 +271,9 @@ static void adapt_text(const struct checkup *checkup, char *text, size_t capacit
 
 void checkup_finish_advice(const struct checkup *checkup, struct checkup_finding *found) {
     for (struct checkup_step *step = found->steps; step < found->steps + found->step_count; step++) {
-        append_step(found->command, sizeof found->command, step);
         adapt_text(checkup, step->words, sizeof step->words);
         adapt_text(checkup, step->command.text, sizeof step->command.text);
         adapt_text(checkup, step->remark, sizeof step->remark);
     }
-    adapt_text(checkup, found->command, sizeof found->command);
+    join_steps(found);
 }

@@ -187,7 +187,7 @@ static void advise_other_cluster(const struct situation *situation, struct check
     } else if (situation->checkup->leader != 0) {
         clear_advice(found);
         add_join(situation, found, "if that data is old");
-        checkup_add_step(found, STEP_IN_COMMENT, CHECKUP_NO_COMMAND, "otherwise correct the host name or port of %s",
+        checkup_add_step(found, STEP_PLAIN, CHECKUP_NO_COMMAND, "otherwise correct the host name or port of %s",
                          situation->node->url);
     }
 }

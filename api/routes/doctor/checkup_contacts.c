@@ -62,7 +62,7 @@ static void offer_removal(const struct checkup *checkup, const struct checkup_no
     if (checkup->leader != 0 && voters.here >= voters.majority && checkup_may_be_lost(checkup, node->id)) {
         char removal[CHECKUP_TEXT_SIZE];
         checkup_say(removal, "raftctl members remove %" PRIu64, node->id);
-        checkup_add_step(found, STEP_CONDITIONAL | STEP_OR_REPLACE | STEP_OWN_COMMENT,
+        checkup_add_step(found, STEP_CONDITIONAL | STEP_OR_REPLACE,
                          checkup_choose_command(checkup, checkup->self, removal, "curl -X DELETE %s/v1/members/%" PRIu64,
                                                 checkup->client_url, node->id),
                          "if it is lost for good");
@@ -284,8 +284,7 @@ static void report_silence(const struct checkup *checkup, size_t place, const st
         checkup_advise_there(checkup, found, SERVICE_STATUS);
         checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_RESTART),
                          "if it does not run, or hangs");
-        checkup_add_step(found, STEP_IN_COMMENT, CHECKUP_NO_COMMAND,
-                         "if it runs, check its listen address and the firewall");
+        checkup_add_step(found, STEP_PLAIN, CHECKUP_NO_COMMAND, "if it runs, check its listen address and the firewall");
     }
     if (checkup->has_etcd_options) {
         checkup_add_step(found, STEP_CONDITIONAL, format_member_update(node->id), "if it has a new address");

@@ -16,9 +16,10 @@ void checkup_unstarted(const struct checkup *checkup, struct checkup_findings *f
 }
 
 void checkup_advise_adding_again(const struct checkup_node *node, struct checkup_finding *found) {
-    checkup_advise(found, checkup_format_command(
-                              SERVICE_TEMPLATE, "etcdctl member remove %" PRIx64 "; etcdctl member add NAME --peer-urls %s",
-                              node->id, node->url));
+    checkup_advise(found,
+                   checkup_format_command(SERVICE_TEMPLATE,
+                                          "etcdctl member remove %" PRIx64 " && etcdctl member add NAME --peer-urls %s",
+                                          node->id, node->url));
     checkup_add_condition(found, "if its data is lost or old");
     checkup_remark(found, "then start it with an empty data directory and the printed options");
 }

@@ -91,7 +91,7 @@ static void report_waiting(const struct checkup *checkup, const struct checkup_n
     } else if (wait->count > 0) {
         checkup_advise_step(checkup, found, "start the nodes that it waits for",
                             checkup_start_command(checkup, wait->ids, wait->count));
-        checkup_add_step(found, STEP_CONDITIONAL | STEP_IN_COMMENT, checkup_command(checkup, found, SERVICE_LOG),
+        checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_LOG),
                          "if they run, read why it waits");
     } else {
         checkup_advise_there(checkup, found, SERVICE_LOG);
@@ -186,15 +186,15 @@ static void advise_after_backup(const struct checkup *checkup, const struct chec
     const char *next = has_lost_directory(node) ? "otherwise" : "then";
     checkup_remark(found, "%s", checkup_describe_undo(node));
     if (!checkup_is_replaceable(checkup, node)) {
-        checkup_add_step(found, STEP_IN_COMMENT, CHECKUP_NO_COMMAND,
+        checkup_add_step(found, STEP_PLAIN, CHECKUP_NO_COMMAND,
                          "%s bring back a majority of healthy voters before you empty this node, or restore that backup "
                          "as a new cluster with %s",
                          next, checkup_is_under_compose(checkup) ? "restore.sh" : "--restore FILE");
     } else if (checkup_is_under_compose(checkup)) {
         checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_REBUILD), "%s", next);
     } else {
-        checkup_add_step(found, STEP_IN_COMMENT, CHECKUP_NO_COMMAND, "%s start it with an empty data directory and %s",
-                         next, checkup_name_flag(checkup, "replace").text);
+        checkup_add_step(found, STEP_PLAIN, CHECKUP_NO_COMMAND, "%s start it with an empty data directory and %s", next,
+                         checkup_name_flag(checkup, "replace").text);
     }
 }
 

@@ -52,6 +52,13 @@ follow_doctor() { # ID CODE TEXT
     paste_advice
 }
 
+follow_conditional_advice() { # ID CODE TEXT: the condition in front of the command holds, so only the rest is pasted.
+    until_true 60 "the doctor on node $1 has a command for $2" find_command "$@"
+    [[ $advice == "only if "* ]] || fail "the condition comes first: $advice"
+    advice=${advice#*: }
+    paste_advice
+}
+
 follow_page() { # ID EXPRESSION
     advice=$(evaluate "$1" /v1/status "$2") || fail "the page has a command for $2"
     paste_advice
@@ -159,7 +166,7 @@ recovers 3 "a stopped majority"
 
 lose_volumes 1 3
 follow_doctor 2 no_leader node3
-follow_doctor 2 no_leader recover.sh
+follow_conditional_advice 2 no_leader recover.sh
 recovers 3 "a majority of lost volumes"
 docker exec "$(find_container 1)" sh -c 'raftd inspect --json --data-dir /backups/before-recover-*/node2' | grep -q '"id":3,' ||
     fail "the survivor's earlier data is kept"

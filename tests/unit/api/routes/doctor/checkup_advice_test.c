@@ -104,7 +104,8 @@ START_TEST(compose_starts_the_listed_nodes_with_a_warning_while_another_rejects)
     checkup->nodes[0].answered = false;
     checkup->reach[3][4] = CHECKUP_TOKEN_REFUSED;
     const char *command = find_under(SERVICE_COMPOSE, "no_leader")->command;
-    assert_begins(command, "docker compose up -d --no-recreate node1 node2 node3   # ");
+    assert_begins(command,
+                  "only if node 1, 2 or 3 still has its volume: docker compose up -d --no-recreate node1 node2 node3   # ");
     says(command, "otherwise they form an empty cluster");
 }
 END_TEST

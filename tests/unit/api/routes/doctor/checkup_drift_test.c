@@ -68,7 +68,7 @@ START_TEST(other_tokens_stay_a_hint_without_bundles) {
     assert_begins(found->command, "unless that is intended, find out whose --token-file is current");
     assert_lacks(found->evidence, "aaaa|bbbb|in progress");
     says(advise_under_helm("tokens_differ"),
-         "reloaded the Secret; if this lasts, read why a pod has not loaded it: kubectl");
+         "reloaded the Secret   # if this lasts, read why a pod has not loaded it: kubectl");
 }
 END_TEST
 
@@ -99,7 +99,7 @@ END_TEST
 START_TEST(edit_on_a_machine_with_the_newest_bundle_is_a_warning) {
     given_equal_bundles();
     give_tokens(3, 'b');
-    says(expect_only("tokens_differ", 3, CHECKUP_WARNING)->command, "in the folder of secrets: raftd-bundle; then");
+    says(expect_only("tokens_differ", 3, CHECKUP_WARNING)->command, "in the folder of secrets: raftd-bundle   # then");
 }
 END_TEST
 
@@ -151,8 +151,9 @@ START_TEST(dropped_member_is_removed_or_listed_again) {
     give_bundle(2, 101, (const char *const[]){"db1", "db2", NULL});
     const struct checkup_finding *found = expect_only("not_in_bundle", 3, CHECKUP_HINT);
     assert_begins(found->problem, "node 3 on db3 votes, but the newest bundle omits its machine");
-    assert_begins(found->command, "to retire it: raftctl members remove 3; to keep its machine, in the folder of secrets: "
-                                  "raftd-bundle 3=node3.test:8001");
+    assert_begins(found->command,
+                  "to retire it: raftctl members remove 3   # to keep its machine, in the folder of secrets: "
+                  "raftd-bundle 3=node3.test:8001");
     strcpy(checkup->nodes[2].url, "https://[fd00::3]:9001");
     says(expect_only("not_in_bundle", 3, CHECKUP_HINT)->command, "raftd-bundle '3=[fd00::3]:9001'");
     checkup->survey.members[2].is_voter = false;

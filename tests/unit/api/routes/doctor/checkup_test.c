@@ -21,7 +21,7 @@ static void assert_reads_at_a_glance(const struct checkup_finding *finding) {
 static void assert_runs_under_compose(const struct checkup_finding *finding) {
     const char *command = finding->command;
     /* A command comes first, or after the words that say when to run it. Only a stop may precede a script. */
-    assert_lacks(command, "([^:;]|[^p];|[^o]p;) (RAFTD_REPLACE=true docker|server/package/)|[^:e] docker compose");
+    assert_lacks(command, "([^:&]|[^p] &&|[^o]p &&) (RAFTD_REPLACE=true docker|server/package/)|[^:e] docker compose");
     assert_lacks(command,
                  "\\.sh [a-z0-9]+($| [^-]|;)|(^|: |; )(systemctl|journalctl|kubectl|docker [^c]|raftctl|raftd --)");
     assert_lacks(command,
@@ -65,6 +65,24 @@ static void assert_separates_words_and_commands(const struct checkup_finding *fi
     }
 }
 
+/* A shell runs a command of the line only if nothing stands before it. Words make it an argument, unless it has a ";". Only
+ * tools that change nothing may have one. This also holds within the comment, which an interactive zsh does not ignore. */
+static void assert_is_safe_to_paste(const struct checkup_finding *finding) {
+    for (const struct checkup_step *step = finding->steps; step < finding->steps + finding->step_count; step++) {
+        const char *command = step->command.text;
+        if (command[0] == '\0' || (step == finding->steps && step->words[0] == '\0')) {
+            continue;
+        }
+        char guarded[CHECKUP_COMMAND_SIZE + CHECKUP_TEXT_SIZE];
+        snprintf(guarded, sizeof guarded, "%s: %s", step->words, command);
+        ck_assert_msg(step->words[0] != '\0', "a further command has no words: %s", finding->command);
+        says(step == finding->steps ? finding->command : strstr(finding->command, "   # "), guarded);
+        if (!matches(command, "^iostat ")) {
+            assert_lacks(command, "[;|]");
+        }
+    }
+}
+
 static void assert_suits_the_chart(const struct checkup_finding *finding) {
     const char *command = finding->command;
     assert_lacks(command,
@@ -90,6 +108,7 @@ static void judge_under_helm(void) {
     for (size_t i = 0; i < findings->count && !checkup->has_etcd_options; i++) {
         assert_reads_at_a_glance(&findings->list[i]);
         assert_separates_words_and_commands(&findings->list[i]);
+        assert_is_safe_to_paste(&findings->list[i]);
         assert_suits_the_chart(&findings->list[i]);
     }
 }
@@ -117,6 +136,7 @@ static void judge_with_bundle(void) {
     for (size_t i = 0; i < findings->count && !checkup->has_etcd_options; i++) {
         assert_reads_at_a_glance(&findings->list[i]);
         assert_separates_words_and_commands(&findings->list[i]);
+        assert_is_safe_to_paste(&findings->list[i]);
         assert_suits_a_bundle(&findings->list[i]);
     }
 }
@@ -130,6 +150,7 @@ static void judge(void) {
         checkup_judge(checkup, findings);
         for (size_t i = 0; i < findings->count; i++) {
             assert_separates_words_and_commands(&findings->list[i]);
+            assert_is_safe_to_paste(&findings->list[i]);
             assert_lacks(findings->list[i].command, "raftd-(bundle|node)");
         }
     }
@@ -286,7 +307,7 @@ START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
     ck_assert_ptr_null(strstr(findings->list[0].command, "recover"));
     checkup_take_events(checkup, events, 2, 900000 + CHECKUP_LOST_MS);
     judge();
-    says(findings->list[0].command, "systemctl start raftd; only if their data is lost for good");
+    says(findings->list[0].command, "systemctl start raftd   # only if their data is lost for good");
     says(findings->list[0].command, "raftd recover");
     strcpy(checkup->nodes[1].client_url, "http://client2.test:2379");
     strcpy(checkup->nodes[1].why, "name not resolved");
@@ -396,7 +417,7 @@ START_TEST(one_voter_and_an_even_number_of_them_are_warned_of) {
     with_voters(2);
     says(found("even_voters", CHECKUP_WARNING, 0)->evidence,
          "2 voters need a majority of 2: 0 may fail, the same as with 1");
-    says(findings->list[0].command, "; or remove node 2: curl -X DELETE http");
+    says(findings->list[0].command, "   # or remove node 2: curl -X DELETE http");
     says(findings->list[0].command, "/v1/members/2");
     checkup->nodes[1].answered = false;
     judge();
@@ -472,7 +493,7 @@ START_TEST(who_has_been_left_behind_by_a_recovered_cluster_is_not_recovered_too)
     strcpy(checkup->nodes[2].cluster_id, "ffffffffffffffffffffffffffffffff");
     says(found("other_cluster", CHECKUP_PROBLEM, 3)->command, "do not move any data"); /* The leader hears it, elsewhere. */
     checkup->peers[1][1].last_contact_ms = 42000;
-    says(found("other_cluster", CHECKUP_PROBLEM, 3)->command, "mv DIR DIR.old; raftd --id 3 --replace ...");
+    says(found("other_cluster", CHECKUP_PROBLEM, 3)->command, "mv DIR DIR.old && raftd --id 3 --replace ...");
     end();
 }
 END_TEST
@@ -506,7 +527,7 @@ START_TEST(a_dead_member_is_told_with_who_asked_and_when_it_was_heard) {
     ck_assert_ptr_null(strstr(finding->command, "lost for good"));
     checkup->peers[1][1].last_contact_ms = CHECKUP_LOST_MS;
     finding = found("member_silent", CHECKUP_PROBLEM, 3);
-    says(finding->command, "curl -X DELETE http://client1.test:8001/v1/members/3   # or replace it");
+    says(finding->command, "curl -X DELETE http://client1.test:8001/v1/members/3; or replace it");
     checkup->nodes[1].answered = false; /* The majority is gone, and the leader has not noticed yet. */
     strcpy(checkup->nodes[1].why, "connection refused");
     checkup->nodes[1].failure = PEERS_REFUSED;
@@ -688,9 +709,9 @@ START_TEST(a_lost_disk_is_told_with_its_cure) {
     ck_assert_ptr_null(strstr(cure, "mv "));
     strcpy(node->role, "follower"); /* An old directory, which --replace leaves alone. */
     strcpy(node->cluster_id, CLUSTER);
-    says(found("lost_disk", CHECKUP_PROBLEM, 3)->command, "mv DIR DIR.old; raftd --id 3 --replace");
+    says(found("lost_disk", CHECKUP_PROBLEM, 3)->command, "mv DIR DIR.old && raftd --id 3 --replace");
     checkup->has_etcd_options = true;
-    says(found("lost_disk", CHECKUP_PROBLEM, 3)->command, "etcdctl member remove 3; etcdctl member add NAME");
+    says(found("lost_disk", CHECKUP_PROBLEM, 3)->command, "etcdctl member remove 3 && etcdctl member add NAME");
     checkup->has_etcd_options = false;
     checkup->peers[1][1].last_contact_ms = 20; /* It was replaced, and the node that is asked has an old configuration. */
     checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 40;
@@ -954,7 +975,7 @@ START_TEST(suspension_advises_to_start_voters_only_if_one_is_missing) {
     take_members(1, "\"suspended\":true");
     assert_lacks(found("suspended", CHECKUP_PROBLEM, 2)->command, "start all voters");
     checkup->nodes[2].answered = false;
-    says(found("suspended", CHECKUP_PROBLEM, 2)->command, "start all voters; if one has crashed");
+    says(found("suspended", CHECKUP_PROBLEM, 2)->command, "start all voters   # if one has crashed");
     end();
 }
 END_TEST
@@ -1078,7 +1099,7 @@ START_TEST(who_has_forgotten_what_it_acknowledged_is_told) {
     checkup->nodes[2].last_index = 30; /* The leader believes that it has all, so it does not lag. */
     const struct checkup_finding *finding = found("forgot_entries", CHECKUP_PROBLEM, 3);
     says(finding->evidence, "http://node3.test:8001: its log ends at 30, but in the same term it acknowledged up to 40");
-    says(finding->command, "mv DIR DIR.old; raftd --id 3 --replace");
+    says(finding->command, "mv DIR DIR.old && raftd --id 3 --replace");
     ck_assert_ptr_eq(strstr(finding->command, "if two run"),
                      finding->command); /* It may be the healthy one that is asked. */
     checkup->peers[0][1].match_index = checkup->peers[1][1].match_index =
@@ -1398,7 +1419,9 @@ START_TEST(compose_recovers_only_when_no_voter_is_left_to_start) {
     disks_are_lost(1, 1);
     ck_assert_str_eq(advise_under_compose("no_leader"), "docker compose -p shop up -d --no-recreate node2");
     disks_are_lost(2, 0);
-    assert_begins(advise_under_compose("no_leader"), "server/package/recover.sh node1 -p shop   # only if");
+    assert_begins(
+        advise_under_compose("no_leader"),
+        "only if their volumes are lost for good: server/package/recover.sh node1 -p shop   # writes that node 1 lacks");
     assert_begins(finding_of("lost_disk")->command, "bring its old data directory back");
     end();
 }
@@ -1409,9 +1432,11 @@ START_TEST(survivor_has_the_newest_log) {
     add_voter_like(2);
     struct checkup_node *other = add_voter_like(0);
     other->last_index++;
-    assert_begins(advise_under_compose("no_leader"), "server/package/recover.sh node5 ");
+    assert_begins(advise_under_compose("no_leader"),
+                  "only if their volumes are lost for good: server/package/recover.sh node5 ");
     checkup->nodes[0].last_term++;
-    assert_begins(advise_under_compose("no_leader"), "server/package/recover.sh node1 ");
+    assert_begins(advise_under_compose("no_leader"),
+                  "only if their volumes are lost for good: server/package/recover.sh node1 ");
     other->answered = false;
     ck_assert_str_eq(advise_under_compose("no_leader"), "docker compose -p shop up -d --no-recreate node5");
     end();
@@ -1466,8 +1491,8 @@ START_TEST(compose_warns_that_the_listed_nodes_may_form_an_empty_cluster) {
     checkup->self = 4;
     checkup->nodes[0].answered = false;
     ck_assert_str_eq(advise_under_compose("no_leader"),
-                     "docker compose -p shop up -d --no-recreate node1 node2 node3   # only if node 1, 2 or 3 still has "
-                     "its volume; otherwise they form an empty cluster, so run this instead: "
+                     "only if node 1, 2 or 3 still has its volume: docker compose -p shop up -d --no-recreate node1 node2 "
+                     "node3   # otherwise they form an empty cluster, so run this instead: "
                      "server/package/recover.sh node4 -p shop");
     checkup->nodes[0].answered = true; /* Node 1 is back without its data. */
     checkup->nodes[0].cluster_id[0] = '\0';
@@ -1485,10 +1510,11 @@ START_TEST(compose_offers_recovery_before_giving_up_the_data) {
     for (size_t i = 0; i < 3; i++) {
         strcpy(checkup->nodes[i].cluster_id, "ffffffffffffffffffffffffffffffff");
     }
-    ck_assert_str_eq(advise_under_compose("no_leader"),
-                     "if they lost their volumes and formed an empty cluster: docker compose -p shop stop; "
-                     "server/package/recover.sh node5 -p shop; only if their cluster has your data, and is no incomplete "
-                     "restore: server/package/replace.sh node4 -p shop");
+    ck_assert_str_eq(
+        advise_under_compose("no_leader"),
+        "if they lost their volumes and formed an empty cluster: docker compose -p shop stop && "
+        "server/package/recover.sh node5 -p shop   # only if their cluster has your data, and is no incomplete "
+        "restore: server/package/replace.sh node4 -p shop");
     end();
 }
 END_TEST
@@ -1518,7 +1544,7 @@ START_TEST(compose_names_the_variables_of_quota_and_limits) {
     node->limits[LIMIT_QUEUE].hits = 1;
     says(advise_under_compose("state_full"), "with a higher RAFTD_MAX_STATE_BYTES");
     says(finding_of("state_full")->evidence, "of RAFTD_MAX_STATE_BYTES (");
-    says(finding_of("quota_extended")->command, "set RAFTD_MAX_STATE_BYTES; then");
+    says(finding_of("quota_extended")->command, "set RAFTD_MAX_STATE_BYTES   # then");
     says(finding_of("limit_hit")->problem, "(RAFTD_MAX_QUEUED_COMMANDS RAFTD_MAX_QUEUED_BYTES)");
     says(finding_of("limit_hit")->command, "raise RAFTD_MAX_QUEUED_COMMANDS and RAFTD_MAX_QUEUED_BYTES");
     end();
@@ -1665,7 +1691,7 @@ START_TEST(bundle_offers_creation_only_if_the_contact_is_empty) {
     given_a_waiting_node(2, "is not in a cluster yet either");
     ck_assert(matches(advise_with_bundle("waiting"),
                       "^if a disk is merely not mounted.*is new.*: raftd-node create;"
-                      ".*: raftd-node join;.*: raftd-node recover .*: raftd-node restore FILE$"));
+                      ".*: raftd-node join;.*: raftd-node recover;.*: raftd-node restore FILE$"));
     given_a_waiting_node(1, "is this node itself: give --join the URL of another one");
     says(advise_with_bundle("waiting"), "raftd-node create");
     given_a_waiting_node(0, "connection refused");
@@ -1693,7 +1719,7 @@ START_TEST(bundle_recovers_the_newest_log_only_when_the_majority_may_be_lost) {
     empty_disk(3);
     empty_disk(4);
     checkup->nodes[1].last_index++;
-    says(advise_with_bundle("no_leader"), "lost for good, on the machine of node 2: raftd-node recover   # ");
+    says(advise_with_bundle("no_leader"), "lost for good, on the machine of node 2: raftd-node recover; ");
     says(advise_with_bundle("no_leader"), "does not follow by itself: raftd-node join");
     end();
 }
@@ -1727,13 +1753,13 @@ START_TEST(bundle_gives_a_machine_up_only_after_a_long_silence) {
     assert_lacks(advise_with_bundle("member_silent"), "raftd-bundle|remove");
     checkup->peers[1][0].last_contact_ms = CHECKUP_LOST_MS;
     says(advise_with_bundle("member_silent"), "raftd-bundle 2=HOST; then install the other machines' bundles, and last, "
-                                              "on HOST: raftd-node install HOST.bundle; raftd-node join; or remove it");
+                                              "on HOST: raftd-node install HOST.bundle && raftd-node join; or remove it");
     end();
 }
 END_TEST
 
 START_TEST(bundle_changes_certificates_tokens_and_options_in_the_folder) {
-    const char *const update = ": raftd-bundle; then, on each machine: raftd-node install HOST.bundle";
+    const char *const update = ": raftd-bundle(;|   #) then, on each machine: raftd-node install HOST.bundle";
     given_a_healthy_cluster();
     checkup->nodes[0].certificate_expires_s = checkup->now_s + 60;
     checkup->reach[2][1] = CHECKUP_TOKEN_REFUSED;
@@ -1744,7 +1770,7 @@ START_TEST(bundle_changes_certificates_tokens_and_options_in_the_folder) {
     judge_with_bundle();
     ck_assert_uint_eq(findings->count, TOKEN_WARNING_KINDS + 3);
     for (size_t i = 0; i < findings->count; i++) {
-        says(findings->list[i].command, update);
+        ck_assert_msg(matches(findings->list[i].command, update), "%s", findings->list[i].command);
     }
     assert_begins(advise_with_bundle("refused"), "to give all nodes the same tokens");
     checkup->reach[2][1] = CHECKUP_NOT_TRUSTED;

@@ -371,10 +371,10 @@ START_TEST(steps_are_served_only_on_request) {
     harness->node->status.disk = (struct node_disk_status){.free_bytes = UINT64_MAX, .stalled = true};
     harness->node->status.members.count = 1;
     struct reply reply = get(harness, "/v1/doctor");
-    ck_assert_msg(has(&reply, "\"command\":\"iostat -x 1; dmesg | tail   # on its machine\"}"), "%s", reply.body);
+    ck_assert_msg(has(&reply, "\"command\":\"on its machine: iostat -x 1; dmesg | tail\"}"), "%s", reply.body);
     reply_free(&reply);
     reply = get(harness, "/v1/doctor?steps=true");
-    ck_assert_msg(has(&reply, "# on its machine\",\"steps\":[{\"words\":\"on its machine\","
+    ck_assert_msg(has(&reply, "dmesg | tail\",\"steps\":[{\"words\":\"on its machine\","
                               "\"command\":\"iostat -x 1; dmesg | tail\",\"runnable\":true}]}"),
                   "%s", reply.body);
     reply_free(&reply);
