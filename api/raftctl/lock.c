@@ -444,7 +444,7 @@ static int acquire_lock(struct lock *lock) {
                 return report_lock_busy(lock);
             }
             raftclient_set_timeout(client, time_left_ms(lock));
-            if (!is_free) { /* Nodes of older versions cannot watch a query. */
+            if (!is_free) { /* The watch has failed. */
                 poll(NULL, 0, LOCK_HOLDER_POLL_MS);
                 is_free = lease_is_free(&lock->lease, client);
             }
@@ -457,7 +457,7 @@ static int acquire_lock(struct lock *lock) {
     }
     int code = outcome == LEASE_HELD ? CTL_DONE : ctl_judge(&client->answer);
     if (code == CTL_FAILED && strcmp(client->answer.code, "invalid_command") == 0) {
-        fprintf(stderr, "raftctl: a lock needs the state machine hashmap, on nodes of this version\n");
+        fprintf(stderr, "raftctl: a lock needs the state machine hashmap\n");
     }
     return code == CTL_UNKNOWN ? CTL_UNAVAILABLE : code;
 }

@@ -242,13 +242,12 @@ int snapshot_run(struct ctl *ctl) {
         return strcmp(path, "-") == 0 ? ctl_wrong("snapshot export needs a file, not standard output")
                                       : save_to(ctl, path, true);
     }
-    if (strcmp(action, "verify") == 0 || strcmp(action, "restore") == 0) {
-        /* Released scripts verify backups under this name, so its exit code and standard output must not change. */
-        if (strcmp(action, "restore") == 0 && !options->json) {
-            fprintf(stderr, "raftctl: warning: this restores nothing; it only verifies the file. Use %s FILE\n",
-                    bundle_record_exists() ? "raftd-node restore" : "raftd --restore");
-        }
+    if (strcmp(action, "verify") == 0) {
         return snapshot_verify(ctl, path);
+    }
+    if (options->argument_count > 0 && strcmp(options->arguments[0], "restore") == 0) {
+        return ctl_wrong("raftctl restores nothing; use %s FILE. `raftctl snapshot verify FILE` prints the whole commands",
+                         bundle_record_exists() ? "raftd-node restore" : "raftd --restore");
     }
     return ctl_wrong("snapshot takes save FILE, export FILE or verify FILE");
 }

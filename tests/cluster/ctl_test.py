@@ -256,10 +256,9 @@ class CtlTest(ClusterTest):
         self.assertEqual(before["nodes"][0]["status"]["cluster_id"], found["cluster_id"])
         hint = self.ctl("snapshot", "verify", path)
         self.assertIn("is complete", hint)
-        output, warning = ctl("snapshot", "restore", path)
-        self.assertEqual(hint, output, "scripts of earlier releases use this name")
-        self.assertIn("restores nothing", warning)
-        self.assertEqual("", ctl("snapshot", "restore", path, "--output", "json")[1] + ctl("snapshot", "verify", path)[1])
+        output, error = ctl("snapshot", "restore", path, code=2)
+        self.assertEqual("", output)
+        self.assertIn("use raftd --restore FILE", error)
         ctl("snapshot", "restore", path, "--data-dir", cluster.directory, code=2)
         self.assertIn(path, shlex.split(re.search(r"^ +(raftd --id 1 .*)", hint, re.MULTILINE)[1]))
         for node in self.begin_as_told(re.findall(r"^ +(raftd --id \d .*)", hint, re.MULTILINE), path):

@@ -80,9 +80,9 @@ class DoctorWithBundle(ClusterTest):
         backup.write_bytes(node.ask("GET", "/v1/snapshot").body)
         self.assertIn("--restore", self.run_on_machine(RAFTCTL, "snapshot", "verify", backup))
         self.machine.install_bundle()
-        for action in ("verify", "restore"):
+        for action, file in ("verify", backup), ("restore", "FILE"):
             output = self.run_on_machine(RAFTCTL, "snapshot", action, backup)
-            self.assertIn(f"raftd-node restore {backup}", output)
+            self.assertIn(f"raftd-node restore {file}", output)
             self.assertNotRegex(output, MANUAL)
 
     def test_an_expired_certificate_is_renewed_with_raftd_bundle(self):

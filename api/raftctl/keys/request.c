@@ -165,10 +165,6 @@ int request_judge(const struct ctl *ctl, const struct raftclient_answer *respons
     } else if (strcmp(response->code, "bad_json") == 0) {
         fprintf(stderr, "raftctl: bad_json: %.*s; to store text, omit --json\n", (int)strcspn(response->detail, ";"),
                 response->detail);
-    } else if (strcmp(response->code, "not_found") == 0 && strstr(response->detail, "/v1/propose") == NULL) {
-        /* Released nodes differ only in this text: with /v1/kv but another state machine, they name /v1/propose. */
-        fprintf(stderr, "raftctl: not_found: %s has no /v1/kv, which needs raftd 0.3.0; use propose and query\n",
-                response->node_url);
     } else {
         return ctl_judge(response);
     }
