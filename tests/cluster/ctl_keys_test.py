@@ -117,11 +117,25 @@ class KeysTest(ClusterTest):
         self.assertIn("ttl_ms", self.exported("i/i/")[0])
         self.assertEqual(self.ctl("del", "--prefix", "i/"), b"3\n")
 
+    def check_import_encodings(self):
+        text = "A=1\r\nCITY=Köln €\r\n"
+        for encoding, name in [("utf-16", "UTF-16"), ("utf-16-le", "UTF-16LE"), ("utf-32-be", "utf-32be"), ("cp1252", "windows-1252")]:
+            error = self.ctl("import", "-", given=text.encode(encoding), code=FAILED)
+            self.assertRegex(error, b"not text in UTF-8.*--encoding.*\n.*nothing was written")
+            self.assertEqual(self.ctl("ls"), b"")
+            self.ctl("import", "-", "--encoding", name, given=text.encode(encoding))
+            self.assertEqual(self.ctl("get", "--raw", "CITY").decode(), "Köln €")
+            self.assertEqual(self.ctl("del", "--prefix", "--all"), b"2\n")
+        self.assertIn(b"line 2: this is not text in ASCII", self.ctl("import", "-", "--encoding", "ASCII", given=text.encode(), code=FAILED))
+        self.assertEqual(self.ctl("ls"), b"")
+
     def test_hashmap(self):
         self.begin("hashmap", extra=SMALL_LIMITS)
         self.check_single_keys()
         self.check_import_limits()
-        self.assertRegex(self.ctl("import", "-", given=b"A=1\nB=\xe4", code=FAILED), b"line 2: key 'B': the value is not UTF-8")
+        self.check_import_encodings()
+        self.assertRegex(self.ctl("import", "-", given=b'[\n{"key":"B","flags":0,"value":"5A=="}]', code=FAILED),
+                         b"line 2: key 'B': the value is not UTF-8")
         self.ctl("put", "--json", "n", '{"a": 10000000000000000001}')
         self.ctl("put", "t", "x", "--ttl", "2h")
         self.ctl("import", "-", given=b'{"\\ud800":1.0,"deep":' + b"[" * 511 + b"]" * 511 + b',"z":null}')
@@ -138,6 +152,7 @@ class KeysTest(ClusterTest):
         self.begin("etcd", extra=[*SMALL_LIMITS, "--max-txn-ops", "21"])
         self.check_single_keys()
         self.check_import_limits()
+        self.check_import_encodings()
         data = bytes(range(256))
         self.ctl("put", b"\xff", given=data)
         self.assertEqual(self.ctl("get", b"\xff"), data)

@@ -54,6 +54,16 @@ START_TEST(keys_paths_and_passwords_keep_their_spaces) {
 }
 END_TEST
 
+START_TEST(encoding_must_be_known_to_iconv) {
+    RUNS("import", "file", "--encoding", "utf-16");
+    ck_assert_str_eq(options.encoding, "utf-16");
+    RUNS("sql", "--encoding=LATIN1", "-");
+    WRONG("--encoding: 'ANSI' is not valid: it takes an encoding that `iconv -l` lists", "import", "--encoding", "ANSI");
+    WRONG("it takes an encoding", "import", "--encoding=");
+    WRONG("--encoding is not an option of export", "export", "--encoding", "UTF-16");
+}
+END_TEST
+
 START_TEST(prefix_and_ttl_depend_on_the_command) {
     RUNS("--prefix", "app/", "import", "file");
     ck_assert_str_eq(options.key_prefix, "app/");
@@ -238,6 +248,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_has_arguments_and_options_on_either_side);
     tcase_add_test(tcase, values_are_read_as_people_and_templates_write_them);
     tcase_add_test(tcase, keys_paths_and_passwords_keep_their_spaces);
+    tcase_add_test(tcase, encoding_must_be_known_to_iconv);
     tcase_add_test(tcase, prefix_and_ttl_depend_on_the_command);
     tcase_add_test(tcase, unknown_command_or_option_gets_a_suggestion);
     tcase_add_test(tcase, there_are_defaults);
