@@ -126,8 +126,6 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
     replay->used_ms[entry->id.index] = replay->now_ms; /* Of the session that it opens, if so. */
     ck_assert_uint_lt(number, replay->simulation->next_value);
     ck_assert_uint_le(entry->session, replay->simulation->truth->committed);
-    const struct origin origin = origin_of_entry(entry);
-    ck_assert(!origin_has_owner(&origin) || replay->level >= ORIGIN_OWNER_LEVEL);
     if (cluster_entry_is(entry)) {
         apply_cluster_entry(replay, entry);
     } else {
@@ -146,7 +144,7 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
     }
     ck_assert_msg(replay->where[number] == 0 || number < VALUE_FIRST, "command %" PRIu64 " was applied twice", number);
     struct machine_stamp stamp;
-    bool needs_stamp = replay->machine->stamp != NULL && replay->level >= MACHINE_LEVEL_STAMPS;
+    bool needs_stamp = replay->machine->stamp != NULL;
     ck_assert_msg(stamp_read(stamp_of_entry(entry), &stamp) == needs_stamp, "command %" PRIu64 " at level %" PRIu32 " %s",
                   number, replay->level, needs_stamp ? "lacks a stamp" : "has a stamp");
     if (needs_stamp) {
@@ -154,7 +152,7 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
     }
     struct json_writer result = {0};
     if (service != NULL) {
-        service_model_apply(service, entry, replay->level, replay->now_ms, &result);
+        service_model_apply(service, entry, replay->now_ms, &result);
     } else {
         ck_assert_int_eq(
             replay->machine->apply(replay->state, entry->id.index, entry->data, entry->size, applier_output(&result)),

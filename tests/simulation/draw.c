@@ -246,6 +246,7 @@ struct simulation *simulation_create(const struct simulation_options *options) {
     simulation->cluster = cluster_create(count, random_next(&seeds));
     simulation->truth = truth_watch(simulation->cluster);
     draw_plan(simulation);
+    simulation->plan.founding_level = LEVEL_NEWEST;
     draw_members(simulation);
     draw_extremes(simulation);
     reservations_draw(simulation);

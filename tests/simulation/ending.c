@@ -36,7 +36,7 @@ static const char *unrest(struct simulation *simulation) {
         if (faults_is_lost(cluster, listed)) {
             return listed->unstarted ? "a member has not started" : "a member lost its disk";
         }
-        const char *pending = reservations_find_unrest(leading, listed, member->node);
+        const char *pending = reservations_find_unrest(listed, member->node);
         if (pending != NULL) {
             return pending;
         }

@@ -175,7 +175,7 @@ void faults_start(struct simulation *simulation, size_t at) {
     if (draw(simulation, FAULT_CRASH, 2) == 0) {
         cluster_lose_commit_index(simulation->cluster, at);
     }
-    holders_upgrade(simulation, at);
+    levels_upgrade(simulation, at);
     versions_start(simulation, at);
 }
 
@@ -280,7 +280,7 @@ void faults_restart(struct simulation *simulation, size_t at) {
 }
 
 /* Forgets the founding log if it has reached no disk. The next one belongs to another cluster ID, and has a higher level
- * and the members' profiles if the founders are upgraded meanwhile. */
+ * if the founders are upgraded meanwhile. */
 static void forget_lost_founding(struct simulation *simulation) {
     const struct cluster *cluster = simulation->cluster;
     for (size_t i = 0; i < cluster->count; i++) {
@@ -402,6 +402,7 @@ void faults_step(struct simulation *simulation) {
     troubles_begin_due(simulation);
     change_lives(simulation);
     moments_step(simulation);
+    levels_step(simulation);
     change_links(simulation);
     change_disks(simulation);
     troubles_apply(simulation);

@@ -1,6 +1,5 @@
-/* Clients that hold leases of a state machine with time (tests/unit/server/leases.h), and renew them or let them expire,
- * while some members start with an older version. Checks that a lease that is renewed in time exists on every node that has
- * applied the renewal, and that no node's log has a feature level that one of its members does not support. */
+/* Clients that hold leases of a state machine with time (tests/unit/server/leases.h), and renew them or let them expire.
+ * Checks that a lease that is renewed in time exists on every node that has applied the renewal. */
 #include "simulation.h"
 
 #include "tests/unit/server/leases.h"
@@ -31,34 +30,10 @@ static void check_lease(const struct simulation *simulation, const struct member
     }
 }
 
-static void check_levels(const struct simulation *simulation, const struct member *member) {
-    const struct members *members = &members_history_current(&member->node->members_history)->members;
-    for (size_t i = 0; i < members->count; i++) {
-        const struct member *listed = &simulation->cluster->members[members->list[i].id - 1];
-        ck_assert_msg(members->list[i].unstarted ||
-                          cluster_level_newest(member->node) + listed->options.levels_unknown <= CLUSTER_LEVEL_NEWEST,
-                      "node %zu has a level in its log that node %zu does not know", member->at + 1, listed->at + 1);
-    }
-}
-
-void holders_check_beginning(struct simulation *simulation) {
-    struct truth *truth = simulation->truth;
-    struct cluster_entry first;
-    if (simulation->plan.founding_level < CLUSTER_LEVEL_FOUNDING || truth->committed < CLUSTER_LEVEL_FOUNDING_INDEX) {
-        return;
-    }
-    const raft_index at = CLUSTER_LEVEL_FOUNDING_INDEX;
-    const struct raft_entry *entry = &truth_find(truth, at, truth->at[at].committed)->entry;
-    ck_assert_msg(cluster_entry_is(entry) && cluster_entry_read((struct json_span){entry->data, entry->size}, &first) &&
-                      first.level >= simulation->plan.founding_level,
-                  "the cluster does not begin with level %" PRIu32, simulation->plan.founding_level);
-}
-
 static void check(const struct simulation *simulation) {
     for (size_t i = 0; i < simulation->cluster->count; i++) {
         const struct member *member = &simulation->cluster->members[i];
         if (member->node != NULL) {
-            check_levels(simulation, member);
             for (size_t lease = 0; lease < HOLDERS; lease++) {
                 check_lease(simulation, member, lease);
             }
@@ -116,12 +91,10 @@ static void handle_response(struct simulation *simulation, size_t lease) {
 }
 
 void holders_step(struct simulation *simulation) {
-    if (has_time(simulation) || simulation->service != NULL) {
-        check(simulation);
-    }
     if (!has_time(simulation)) {
         return;
     }
+    check(simulation);
     for (size_t lease = 0; lease < HOLDERS; lease++) {
         struct holder *holder = &simulation->holders[lease];
         struct client *attempt = holder->attempt;
@@ -137,35 +110,15 @@ void holders_step(struct simulation *simulation) {
     }
 }
 
-void holders_upgrade(struct simulation *simulation, size_t at) {
-    struct node_options *options = &simulation->cluster->members[at].options;
-    if (options->levels_unknown > 0 && pick(simulation, 2) == 0) {
-        options->levels_unknown = (uint32_t)pick(simulation, options->levels_unknown);
-        TELL(simulation, "node %zu has a newer program", at + 1);
-    }
-}
-
-static void draw_levels(struct simulation *simulation) {
+void holders_draw(struct simulation *simulation) {
     static struct machine machine;
+    if (simulation->plan.rate[FAULT_LEVELS] == 0 || simulation->cluster->members[0].options.machine != machine_hashmap()) {
+        return;
+    }
     machine = *machine_leases();
     machine.stamp = simulation->plan.rate[FAULT_STAMPS] != 0 ? leases_stamp : NULL;
-    bool mixed = pick(simulation, 2) == 0;
     for (size_t i = 0; i < simulation->cluster->count; i++) {
-        struct node_options *options = &simulation->cluster->members[i].options;
-        options->machine = &machine;
-        options->levels_unknown =
-            mixed && pick(simulation, 3) == 0 ? 1 + (uint32_t)pick(simulation, CLUSTER_LEVEL_NEWEST) : 0;
+        simulation->cluster->members[i].options.machine = &machine;
     }
-}
-
-void holders_draw(struct simulation *simulation) {
-    const struct member *members = simulation->cluster->members;
-    if (simulation->plan.rate[FAULT_LEVELS] != 0 && members[0].options.machine == machine_hashmap()) {
-        draw_levels(simulation);
-    }
-    simulation->plan.founding_level = CLUSTER_LEVEL_NEWEST;
-    for (size_t i = 0; i < simulation->plan.founders; i++) {
-        uint32_t known = CLUSTER_LEVEL_NEWEST - members[i].options.levels_unknown;
-        simulation->plan.founding_level = known < simulation->plan.founding_level ? known : simulation->plan.founding_level;
-    }
+    levels_draw(simulation, 0);
 }

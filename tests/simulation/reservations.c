@@ -101,12 +101,9 @@ void reservations_step(struct simulation *simulation) {
     }
 }
 
-const char *reservations_find_unrest(const struct node *leader, const struct members_member *listed,
-                                     const struct node *node) {
+const char *reservations_find_unrest(const struct members_member *listed, const struct node *node) {
     if (listed->wants_vote) {
         return "a member waits for its vote";
     }
-    bool has_profiles = cluster_level_newest(leader) >= MEMBERS_PROFILE_LEVEL;
-    return has_profiles && !members_profile_equal(&listed->profile, &node->options.profile) ? "a member has an old profile"
-                                                                                            : NULL;
+    return !members_profile_equal(&listed->profile, &node->options.profile) ? "a member has an old profile" : nullptr;
 }

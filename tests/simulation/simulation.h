@@ -76,7 +76,7 @@ enum fault {
     FAULT_EXTREMES,     /* Not of the world but of what the cluster is: quick messages, short logs, long requests. */
     FAULT_CANCEL,       /* Clients give up waiting. */
     FAULT_WATCH,        /* Clients watch queries, and go from node to node. */
-    FAULT_LEVELS,       /* The machine has time, and some begin with an older program (holders.c). */
+    FAULT_LEVELS,       /* The machine has time, and some begin with an older program (holders.c, levels.c). */
     FAULT_QUOTA,        /* Nodes have small, different quotas on the size of the state (quota.c). */
     FAULT_RETRIES,      /* Nodes have small, different budgets for retries (retries.h). */
     FAULT_STREAM,       /* Clients hold copies of keys, and move between nodes (copies.h). */
@@ -372,10 +372,16 @@ void watchers_write_query(const struct simulation *simulation, size_t key, char 
 /* -- holders.c -- */
 void holders_draw(struct simulation *simulation);
 void holders_step(struct simulation *simulation);
-/* At the end: the cluster began with what its founding members knew. */
-void holders_check_beginning(struct simulation *simulation);
-/* A member that does not run may get a newer program. */
-void holders_upgrade(struct simulation *simulation, size_t at);
+
+/* -- levels.c -- */
+
+/* May give some members an earlier release, which supports at least the level `lowest`. */
+void levels_draw(struct simulation *simulation, uint32_t lowest);
+/* A member that does not run may get the newest release. */
+void levels_upgrade(struct simulation *simulation, size_t at);
+void levels_step(struct simulation *simulation);
+/* Checks at the end that the cluster began with a level that all its founding members supported. */
+void levels_check_beginning(struct simulation *simulation);
 
 /* -- versions.c -- */
 
@@ -399,8 +405,7 @@ void reservations_step(struct simulation *simulation);
 /* Moves the nodes with names to their committed URLs. */
 void reservations_follow(struct simulation *simulation);
 /* Returns what the leader still has to change about the member `listed`, which runs as `node`, or NULL. */
-const char *reservations_find_unrest(const struct node *leader, const struct members_member *listed,
-                                     const struct node *node);
+const char *reservations_find_unrest(const struct members_member *listed, const struct node *node);
 
 /* -- liveness.c -- */
 /* The cluster must be at rest. `command` is a write that may be applied several times. */

@@ -139,7 +139,7 @@ static void run(const struct simulation_options *options) {
     } else {
         answers_check(simulation);
     }
-    holders_check_beginning(simulation);
+    levels_check_beginning(simulation);
     note(simulation);
     running = NULL;
     simulation_destroy(simulation);

@@ -4,7 +4,7 @@
 #include "server/machine/etcd/etcd.h"
 #include "tests/simulation/copies.h"
 
-enum { FINISH_MS = 30000, FINISH_ELECTIONS = 10, UPGRADE_STEPS = 10, TTL_STEPS = 100 };
+enum { FINISH_MS = 30000, FINISH_ELECTIONS = 10, TTL_STEPS = 100 };
 
 /* -- Arguments -- */
 
@@ -71,43 +71,6 @@ struct bytes world_pick_end(struct world *world, struct bytes key) {
     return bytes_compare(end, key) > 0 ? end : (struct bytes){"", 1};
 }
 
-/* -- Feature levels -- */
-
-/* Lets some members begin with feature level 2 or 4. The cluster then stays below the newest until an upgrade. */
-static void draw_levels(struct world *world) {
-    struct simulation *simulation = world->simulation;
-    bool mixed = simulation->plan.rate[FAULT_LEVELS] != 0 && draw(simulation, FAULT_LEVELS, 3) > 0;
-    uint32_t levels_unknown = mixed && draw(simulation, FAULT_LEVELS, 4) == 0 ? CLUSTER_LEVEL_NEWEST - MACHINE_LEVEL_LEASES
-                                                                              : CLUSTER_LEVEL_NEWEST - MACHINE_LEVEL_LIMITS;
-    for (size_t i = 0; i < world->cluster->count; i++) {
-        bool is_old = mixed && (i == 0 || draw(simulation, FAULT_LEVELS, 2) == 0);
-        world->cluster->members[i].options.levels_unknown = is_old ? levels_unknown : 0;
-    }
-    world->upgrade_step = mixed ? draw(simulation, FAULT_LEVELS, STEPS_DEFAULT) : UINT64_MAX;
-}
-
-static void ignore_outcome(void *context, const struct message_outcome *outcomes, size_t count) {
-    (void)context;
-    (void)outcomes;
-    (void)count;
-}
-
-static void request_upgrade(struct world *world) {
-    struct simulation *simulation = world->simulation;
-    if (simulation->step < world->upgrade_step ||
-        world->ledger.records[world->model.state_count - 1].level == CLUSTER_LEVEL_NEWEST) {
-        return;
-    }
-    struct member *member = &world->cluster->members[draw(simulation, FAULT_LEVELS, world->cluster->count)];
-    for (size_t i = 0; i < world->cluster->count; i++) {
-        cluster_set_levels_unknown(world->cluster, i, 0);
-    }
-    if (draw(simulation, FAULT_LEVELS, UPGRADE_STEPS) == 0 && member_is_up(member)) {
-        TELL(simulation, "operator requests an upgrade at node %zu", member->at + 1);
-        node_upgrade(member->node, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, true}, ignore_outcome, NULL);
-    }
-}
-
 /* -- The run -- */
 
 static void on_turned(void *context, const struct member *member) {
@@ -133,9 +96,8 @@ void world_create(struct simulation *simulation) {
     world->cluster->turned_context = world;
     for (size_t i = 0; i < world->cluster->count; i++) {
         world->cluster->members[i].options.machine = machine_etcd();
-        world->cluster->members[i].options.founding_level = machine_traits_of(machine_etcd())->founding_level;
     }
-    draw_levels(world);
+    levels_draw(simulation, MACHINE_LEVEL_LIMITS);
     model_init(&world->model);
     ledger_init(world);
     kv_clients_create(world);
@@ -173,7 +135,6 @@ static void run_gateways(struct world *world) {
 
 void world_step(struct world *world) {
     run_gateways(world);
-    request_upgrade(world);
     (void)kv_clients_step(world);
     if (world->has_users) {
         user_clients_step(world);

@@ -81,7 +81,6 @@ struct world {
     size_t invocation_count;
     size_t invocation_capacity;
     int64_t last_lease_id;         /* The last ID that a client chose. */
-    uint64_t upgrade_step;         /* From this step on all members support the newest feature level. */
     const struct members *members; /* The members at the end, when clients only finish their work; NULL before. */
     struct client *path_attempt;   /* The pending command of path_client.c, or NULL. The cluster owns it. */
     size_t denied_index;           /* The log index of the last command that its scope denied. */

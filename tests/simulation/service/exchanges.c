@@ -20,7 +20,6 @@ static void begin_prepare(struct service *service, struct process *process, stru
     process->remaining = json_open(service_get_member(request, "commands"));
     ck_assert(json_next_element(&process->remaining, &process->request));
     ck_assert(json_member_uint64(request, "index", UINT64_MAX, &process->index));
-    process->may_schedule = json_type(service_get_member(request, "may_schedule")) == JSON_TRUE;
     process->changed_keys = 0;
     struct json_span list;
     const bool has_timers = json_member(request, "timers", &list);

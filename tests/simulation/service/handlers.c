@@ -101,7 +101,7 @@ static struct key_effect draw_effect(const struct service *service, bool may_gro
 /* Mostly schedules a command, sometimes for a past time. Other effects cancel, overwrite or expire a timer. */
 static struct key_effect draw_timer_effect(const struct service *service, const struct process *process, bool may_grow) {
     struct key_effect effect = draw_effect(service, may_grow);
-    if (process->may_schedule && process->code.features.runs_timers && service_draw(service, 3) > 0) {
+    if (process->code.features.runs_timers && service_draw(service, 3) > 0) {
         effect.value = may_grow && service_draw(service, 4) > 0 ? 1 + service_draw(service, 100000) : 0;
         const bool recurs = process->timer.at_ms != 0 && service_draw(service, 2) == 0; /* From its planned time. */
         effect.at_ms = (recurs ? process->timer.at_ms : member_utc_ms(process->member)) + service_draw_ttl_ms(service);

@@ -180,13 +180,11 @@ static void change_key(struct model_key *key, const struct key_effect *effect, r
     }
 }
 
-void service_model_apply(struct service *service, const struct raft_entry *entry, uint32_t level, uint64_t now_ms,
+void service_model_apply(struct service *service, const struct raft_entry *entry, uint64_t now_ms,
                          struct json_writer *out_result) {
     const struct handler_run *run = find_run(service, entry);
     const struct json_span command = find_member(entry, "command");
     const bool is_timer = find_member(entry, "timer").size > 0;
-    ck_assert_msg(level >= TIMERS_LEVEL || find_member(entry, "schedule").size == 0,
-                  "the entry %" PRIu64 " schedules a timer at level %" PRIu32, entry->id.index, level);
     check_renewal(service, entry);
     check_queued_first(service, entry);
     if (is_timer) {

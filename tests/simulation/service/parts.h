@@ -12,8 +12,7 @@ enum {
     FIRST_TIMER_KEY = RANDOM_KEYS + KEYS_MAX, /* The last keys have commands as values, and may be timers. */
     TIMER_KEYS = 4,
     SERVICE_KEYS = FIRST_TIMER_KEY + TIMER_KEYS,
-    VALUE_SIZE = 64,
-    TIMERS_LEVEL = 7
+    VALUE_SIZE = 64
 };
 
 /* A value is a number above 0, which a command has as its "id". A missing key has 0. */
@@ -147,7 +146,6 @@ struct process {
     /* The current exchange. */
     char *text; /* Owned: its first request. */
     bool is_query;
-    bool may_schedule;
     struct json_span request;     /* The command or query whose handler runs; empty between exchanges. */
     struct json_cursor remaining; /* The commands after it. */
     raft_index index;

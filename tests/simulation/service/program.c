@@ -91,7 +91,6 @@ static enum driver_status fail_process(struct process *process, struct json_span
                                        struct program_message *out_message) {
     static const char *const invalid[] = {"{\"get\":1}", "{\"scan\":{}}", "{\"outcomes\":[{\"put\":{\"k0\":1}}]}",
                                           "{\"outcomes\":[{\"refused\":\"\",\"delete\":[\"k0\"]}]}"};
-    static const char early_timer[] = "{\"outcomes\":[{\"result\":0,\"schedule\":{\"t/0\":1}}]}";
     TELL(service->simulation, "the program of node %zu fails", process->member->at + 1);
     process->has_failed = true;
     service->failures++;
@@ -99,9 +98,7 @@ static enum driver_status fail_process(struct process *process, struct json_span
         fail(out_message, "has exited");
         return DRIVER_FAILED;
     }
-    const bool is_below_level = !process->is_query && !process->may_schedule;
-    *out_response =
-        json_span_of(is_below_level ? early_timer : invalid[service_draw(service, sizeof invalid / sizeof *invalid)]);
+    *out_response = json_span_of(invalid[service_draw(service, sizeof invalid / sizeof *invalid)]);
     return DRIVER_READY;
 }
 

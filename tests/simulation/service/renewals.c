@@ -72,22 +72,21 @@ static bool are_forwards_punctual(const struct simulation *simulation, size_t fr
     return true;
 }
 
-/* Returns true if the node waits for an earlier leader, for a feature level, or after a forward that has failed. */
+/* Returns true if the node waits for an earlier leader, or after a forward that has failed. */
 static bool is_recovering(const struct node *node, raft_term term) {
     for (const struct forward *forward = node->forwards->list; forward != NULL; forward = forward->next) {
         if (forward->term != term || forward->is_repeated) {
             return true;
         }
     }
-    return node->proposals->held.head != NULL || node->forwards->in_doubt != NULL ||
-           node->forwards->retry_ms >= node->now_ms;
+    return node->forwards->in_doubt != NULL || node->forwards->retry_ms >= node->now_ms;
 }
 
 /* Returns true if the follower's next forward takes all its commands. A deposed leader may still have some in a handler or
- * in its log, and batches and upgrades take a round trip each. */
+ * in its log, and batches take a round trip each. */
 static bool can_forward_all(const struct node *node) {
     for (const struct proposal *proposal = node->proposals->queued.head; proposal != NULL; proposal = proposal->next) {
-        if (proposal->count > 1 || proposal_raises(proposal)) {
+        if (proposal->count > 1) {
             return false;
         }
     }

@@ -6,7 +6,7 @@
  *     handlers.c    the author's code, whose outcomes and changes are random
  *     renewals.c    clients that renew keys through any node, and the check that no expiry overtakes them
  *     watched.c     the handler of watched queries, whose reads depend on the values that it finds
- *     timers.c      the clocks and the feature level that timers depend on
+ *     timers.c      the clocks that timers depend on
  *     model.c       replays the committed log from the records of the handlers
  *     service.c     creates all this, renews keys, and checks progress at the end */
 #ifndef TESTS_SIMULATION_SERVICE_SERVICE_H
@@ -40,7 +40,7 @@ void service_model_expire(struct service *service, const struct raft_entry *entr
 /* Checks that no retry has reached a handler. Returns true if the command's entry has an outcome. */
 bool service_model_check_origin(const struct service *service, const struct raft_entry *entry, bool is_retry);
 /* Applies such an entry, and writes its result, or an object with "refused" and "refusal". */
-void service_model_apply(struct service *service, const struct raft_entry *entry, uint32_t level, uint64_t now_ms,
+void service_model_apply(struct service *service, const struct raft_entry *entry, uint64_t now_ms,
                          struct json_writer *out_result);
 /* Writes the result of a query for one of the clients' keys. */
 void service_model_query(const struct service *service, size_t key, struct json_writer *out_result);

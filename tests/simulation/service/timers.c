@@ -1,4 +1,4 @@
-/* The surroundings of timers: clocks that differ and jump, and members that lack the feature level. */
+/* The surroundings of timers: clocks that differ and jump. */
 #include "parts.h"
 
 #include "server/base/min_max.h"
@@ -50,40 +50,20 @@ static void jump_clock(struct service *service) {
     }
 }
 
-/* -- The feature level -- */
-
-static void request_upgrade(struct simulation *simulation) {
-    const size_t at = draw(simulation, FAULT_LEVELS, simulation->cluster->count);
-    struct node *node = simulation->cluster->members[at].node;
-    if (node != NULL && node->applier.level < TIMERS_LEVEL && node->options.levels_unknown == 0) {
-        TELL(simulation, "operator asks node %zu: upgrade", at + 1);
-        struct client *client = client_new(simulation->cluster, at);
-        client->ticket = node_upgrade(node, CLIENT_WAIT, client_proposed, client);
-    }
-}
-
-/* -- Both -- */
-
 void timers_draw_members(struct service *service) {
     struct simulation *simulation = service->simulation;
-    const bool is_mixed = simulation->plan.rate[FAULT_LEVELS] > 0 && draw(simulation, FAULT_LEVELS, 2) == 0;
     for (size_t i = 0; i < simulation->cluster->count; i++) {
         struct member *member = &simulation->cluster->members[i];
         member->utc_shift_ms =
             (simulation->plan.rate[FAULT_CLOCKS] > 0 ? draw_shift_ms(simulation) : 0) - (int64_t)(i * HOUR_MS);
-        if (is_mixed && draw(simulation, FAULT_LEVELS, 3) == 0) {
-            member->options.levels_unknown = CLUSTER_LEVEL_NEWEST - (TIMERS_LEVEL - 1);
-        }
     }
+    levels_draw(simulation, MACHINE_LEVEL_DIGESTS); /* The first level with services. */
 }
 
 void timers_step(struct service *service) {
     struct simulation *simulation = service->simulation;
     if (fault_happens(simulation, FAULT_CLOCKS)) {
         jump_clock(service);
-    }
-    if (simulation->plan.rate[FAULT_LEVELS] > 0 && draw(simulation, FAULT_LEVELS, 20) == 0) {
-        request_upgrade(simulation);
     }
 }
 

@@ -477,19 +477,20 @@ static inline void cluster_set_levels_unknown(struct cluster *cluster, size_t at
     }
 }
 
-/* The first versions found the cluster: it has level 0, and commands begin at index 3, behind the configuration and the
- * leader's no-op. Then the members get the programs that they had been given. */
+/* From now on all members run this release. */
+static inline void cluster_upgrade(struct cluster *cluster) {
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster_set_levels_unknown(cluster, i, 0);
+    }
+}
+
+/* Like cluster_form, with the first release until cluster_upgrade. The cluster has level 0, and commands begin at index 3,
+ * behind the configuration and the leader's no-op. */
 static inline size_t cluster_form_old(struct cluster *cluster) {
-    uint32_t given[CLUSTER_MAX] = {0};
     for (size_t i = 0; i < cluster->count; i++) {
-        given[i] = cluster->members[i].options.levels_unknown;
-        cluster_set_levels_unknown(cluster, i, CLUSTER_LEVEL_NEWEST);
+        cluster_set_levels_unknown(cluster, i, LEVEL_NEWEST);
     }
-    size_t leader = cluster_form(cluster);
-    for (size_t i = 0; i < cluster->count; i++) {
-        cluster_set_levels_unknown(cluster, i, given[i]);
-    }
-    return leader;
+    return cluster_form(cluster);
 }
 
 /* Some member that is not `other`. */

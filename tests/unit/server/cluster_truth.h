@@ -178,15 +178,11 @@ static inline bool truth_holds(struct truth *truth, const struct members_member 
 /* -- Writes -- */
 
 /* `known` is the member in the previous configuration, or NULL. */
-static inline void truth_check_reservation(const struct node *node, const struct members_member *known,
-                                           const struct members_member *member) {
+static inline void truth_check_reservation(const struct members_member *known, const struct members_member *member) {
     ck_assert_msg(members_is_learner(member) || (member->incarnation[0] != '\0' && (known == NULL || !known->unstarted)),
                   "a member that has not started counts towards a majority");
     ck_assert_msg(known == NULL || !known->wants_vote || member->wants_vote || member->voter,
                   "a member that was added as a voter stays a learner");
-    ck_assert_msg(cluster_level_newest(node) >= MEMBERS_PROFILE_LEVEL ||
-                      (!member->unstarted && member->profile.name[0] == '\0'),
-                  "a configuration has fields that its feature level does not allow");
 }
 
 static inline bool truth_has_responded(struct truth *truth, const struct members_member *member, uint64_t leader_id,
@@ -243,7 +239,7 @@ static inline void truth_check_configuration(struct truth *truth, const struct n
         const struct members_member *known = members_find(&before->members, members.list[i].id);
         ck_assert_msg(known == NULL || known->unstarted || strcmp(known->incarnation, members.list[i].incarnation) == 0,
                       "a member is another server from one configuration to the next");
-        truth_check_reservation(node, known, &members.list[i]);
+        truth_check_reservation(known, &members.list[i]);
     }
 }
 

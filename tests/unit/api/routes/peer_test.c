@@ -1,5 +1,6 @@
 #include "api/routes/peer.h"
 
+#include "server/base/level.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
@@ -25,6 +26,29 @@ START_TEST(a_request_reaches_the_node_and_its_answer_the_peer) {
     reply_free(&reply);
     ck_assert_int_eq(fake_node_last(harness->node)->message, MESSAGE_REQUEST_VOTE);
     ck_assert_uint_ne(fake_node_last(harness->node)->ticket, 0);
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(a_release_before_the_previous_one_is_rejected_with_the_step) {
+    static const struct {
+        const char *head;
+        bool is_rejected;
+    } rows[] = {
+        {"User-Agent: raftd/0.1.0\r\n", true},
+        {"User-Agent: raftd/1.1.0\r\n", true},
+        {"User-Agent: raftd/" RELEASE_PREVIOUS "\r\n", false},
+        {"User-Agent: raftd/" RAFTD_VERSION "\r\n", false},
+        {"User-Agent: raftd/1.10.0\r\n", false},
+        {"User-Agent: proxy/0.1.0\r\n", false},
+    };
+    struct harness *harness = harness_begin();
+    struct reply reply = ask(harness, "POST", "/raft/v1/request_vote", rows[_i].head, VOTE);
+    ck_assert_uint_eq(reply.status, rows[_i].is_rejected ? 403 : 200);
+    ck_assert((strstr(reply.body, "stop all nodes, and start them with " RAFTD_VERSION) != nullptr) ==
+              rows[_i].is_rejected);
+    ck_assert_uint_eq(harness->node->call_count, rows[_i].is_rejected ? 0 : 1);
+    reply_free(&reply);
     harness_end(harness);
 }
 END_TEST
@@ -174,6 +198,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_request_reaches_the_node_and_its_answer_the_peer);
+    tcase_add_loop_test(tcase, a_release_before_the_previous_one_is_rejected_with_the_step, 0, 6);
     tcase_add_test(tcase, a_refusal_is_a_problem_with_its_status);
     tcase_add_test(tcase, a_refusal_that_passes_says_when_to_try_again);
     tcase_add_test(tcase, what_is_malformed_never_reaches_the_node);

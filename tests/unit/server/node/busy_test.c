@@ -150,36 +150,15 @@ START_TEST(the_level_of_a_command_is_determined_after_the_call) {
     machine.level = find_level_when_idle;
     for (size_t i = 0; i < cluster->count; i++) {
         cluster->members[i].options.machine = &machine;
+        cluster_set_levels_unknown(cluster, i, LEVEL_NEWEST - CLUSTER_LEVEL_TIME);
     }
-    const size_t leader = cluster_form_old(cluster);
+    const size_t leader = cluster_form(cluster);
     const size_t busy = _i == 0 ? leader : cluster_other(cluster, leader);
     next_call = (struct long_call){busy, propose_lease};
     running = cluster_get(cluster, busy);
     client_await(running);
     ck_assert_ptr_nonnull(strstr(client_await(deferred)->lines[0].text, "\"held\":true"));
     ck_assert_uint_eq(cluster_node(cluster, leader)->applier.level, CLUSTER_LEVEL_TIME);
-    cluster_destroy(cluster);
-}
-END_TEST
-
-static void propose_while_a_raise_fails(struct cluster *cluster, size_t at) {
-    struct client *lease = deferred;
-    ck_assert_uint_eq(lease->answers, 0);
-    deferred = cluster_propose(cluster, at, PUT("a", "1"));
-    assert_problem(client_await(lease), PROBLEM_LEVEL_TOO_LOW, false);
-}
-
-START_TEST(a_failed_raise_rejects_no_command_whose_level_is_still_unknown) {
-    struct cluster *cluster = create_cluster();
-    for (size_t i = 0; i < cluster->count; i++) {
-        cluster->members[i].options.machine = machine_leases();
-    }
-    const size_t busy = cluster_other(cluster, cluster_form_old(cluster));
-    cluster_kill(cluster, cluster_other(cluster, busy));
-    propose_lease(cluster, busy);
-    next_call = (struct long_call){busy, propose_while_a_raise_fails};
-    client_await(cluster_get(cluster, busy));
-    assert_result(client_await(deferred), "{}");
     cluster_destroy(cluster);
 }
 END_TEST
@@ -272,7 +251,6 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, the_level_of_a_command_is_determined_after_the_call, 0, 2);
-    tcase_add_test(tcase, a_failed_raise_rejects_no_command_whose_level_is_still_unknown);
     tcase_add_loop_test(tcase, an_observer_gets_its_outcome_after_the_call, 0, 2);
     tcase_add_test(tcase, a_deferred_request_resumes_in_the_turn_of_a_watched_query);
     tcase_add_loop_test(tcase, a_long_command_or_query_costs_no_election_and_gets_its_result, 0, 2);

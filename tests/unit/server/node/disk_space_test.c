@@ -40,6 +40,22 @@ static void assert_full(const struct client *client, const char *why) {
     ck_assert_msg(strstr(client->lines[0].problem.detail, why) != NULL, "%s", client->lines[0].problem.detail);
 }
 
+/* A full follower that rejected the entry would hold up the no-op beside it, and with that every read. */
+START_TEST(full_disks_take_the_entry_that_raises_the_level) {
+    struct setting now = {.cluster = cluster_create(3, 1)};
+    now.leader = cluster_form_old(now.cluster);
+    for (size_t i = 0; i < 3; i++) {
+        tell(&now, i, NONE, NONE);
+    }
+    cluster_upgrade(now.cluster);
+    cluster_run(now.cluster, 2 * HEARTBEAT_MS);
+    for (size_t i = 0; i < 3; i++) {
+        ck_assert_uint_eq(cluster_node(now.cluster, i)->applier.level, LEVEL_NEWEST);
+    }
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
 START_TEST(a_leader_without_room_refuses_commands_whoever_was_asked_and_answers_queries) {
     struct setting now = begin(1);
     assert_result(put(&now, now.leader), "{}");
@@ -433,6 +449,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, full_follower_has_an_outage_and_ends_the_queries_that_wait);
     tcase_add_test(tcase, no_node_has_an_outage_if_most_are_full);
     tcase_add_test(tcase, every_node_lists_a_full_member);
+    tcase_add_test(tcase, full_disks_take_the_entry_that_raises_the_level);
     tcase_add_test(tcase, a_leader_without_room_refuses_commands_whoever_was_asked_and_answers_queries);
     tcase_add_test(tcase, a_leader_without_room_hands_over_to_one_that_has_and_nobody_is_refused);
     tcase_add_test(tcase, what_is_on_its_way_to_the_disk_counts);

@@ -12,7 +12,7 @@
 #define DOWN        .is_down = true, .error = "no such file"
 #define NO_LINEAGE  .lacks_lineage = true, .replay_limit = 5
 #define UNCONFIRMED .unconfirmed_at = 4, .last_command = 4
-#define FOLLOWING   .supports_handover = true, .has_decided_leader = true
+#define FOLLOWING   .has_decided_leader = true
 
 /* What a node does. */
 enum {
@@ -81,7 +81,7 @@ static const struct row {
     {"below the floor", {.version = {.lacks_state = true, .must_not_replay = true}}, 0, WRITES, "version"},
     {"awaits a snapshot", {.version = {NO_LINEAGE, FOLLOWING}}, 5, WRITES | FORWARDS, "version"},
     {"no lineage under a suspended leader",
-     {.version = {NO_LINEAGE, .supports_handover = true, .has_undecided_leader = true}},
+     {.version = {NO_LINEAGE, .has_undecided_leader = true}},
      5,
      WRITES | LEADS,
      "version"},
@@ -99,17 +99,8 @@ static const struct row {
      NO_LIMIT,
      READS | WRITES | FORWARDS | STAYS_LEADER | KEEPS_CLIENTS,
      NULL},
-    {"unconfirmed below level 6",
-     {.version = {.is_mixed = true, UNCONFIRMED, .has_decided_leader = true}},
-     NO_LIMIT,
-     HEALTHY,
-     NULL},
     {"last successor",
-     {.version = {.is_mixed = true,
-                  UNCONFIRMED,
-                  .supports_handover = true,
-                  .has_undecided_leader = true,
-                  .is_last_successor = true}},
+     {.version = {.is_mixed = true, UNCONFIRMED, .has_undecided_leader = true, .is_last_successor = true}},
      NO_LIMIT,
      READS | WRITES | FORWARDS | LEADS | KEEPS_CLIENTS,
      NULL},

@@ -89,27 +89,11 @@ START_TEST(dispute_ends_after_restart_or_removal) {
 }
 END_TEST
 
-START_TEST(lower_feature_level_compares_only_at_intervals) {
-    struct cluster *cluster = cluster_create(3, 5);
-    for (size_t i = 0; i < 3; i++) {
-        cluster_set_levels_unknown(cluster, i, CLUSTER_LEVEL_NEWEST - CLUSTER_LEVEL_IDLE_HASH + 1);
-    }
-    const size_t leader = cluster_form(cluster);
-    diverge(cluster, cluster_other(cluster, leader));
-    ck_assert(!cluster_run_until(cluster, diverging_one, ELECTION_MS));
-    diverging_put(cluster, leader, STATE_HASH_INTERVAL);
-    ck_assert(cluster_run_until(cluster, diverging_one, ELECTION_MS));
-    ck_assert(cluster_run_until(cluster, diverging_all_well, ELECTION_MS));
-    cluster_destroy(cluster);
-}
-END_TEST
-
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, idle_leader_or_follower_is_repaired, 0, 3);
     tcase_add_test(tcase, older_hash_does_not_end_divergence_under_new_leader);
     tcase_add_test(tcase, older_hash_does_not_end_divergence_of_leader);
     tcase_add_loop_test(tcase, dispute_ends_after_restart_or_removal, 0, 2);
-    tcase_add_test(tcase, lower_feature_level_compares_only_at_intervals);
 }
 
 CHECK_MAIN(add_tests)

@@ -59,40 +59,13 @@ START_TEST(plain_commands_cost_nothing) {
 }
 END_TEST
 
-static bool read_wish(const char *command, size_t count, struct message_request *out_read) {
-    struct json_span wishes[2] = {{command, strlen(command)}, {"7", 1}};
-    struct origin from[2] = {{.type = RAFT_SESSION}, origin_plain()};
-    struct message_propose propose = {
-        .term = 7, .sequence = 3, .timeout_ms = 5000, .count = count, .commands = wishes, .origins = from};
-    char *text = propose_text(&propose);
-    struct problem problem = {0};
-    ck_assert_ptr_nonnull(strstr(text, "\"type\":\"cluster\""));
-    bool good = message_request_read(MESSAGE_PROPOSE, value_of(text), NULL, out_read, &problem);
-    ck_assert_int_eq(problem.code, good ? PROBLEM_NONE : PROBLEM_BAD_REQUEST);
-    if (good) {
-        ck_assert_int_eq(out_read->propose.origins[0].type, RAFT_SESSION);
-        ck_assert_uint_eq(out_read->propose.commands[0].size, strlen(command));
-        message_request_clear(out_read);
-    }
-    free(text);
-    return good;
-}
-
-START_TEST(the_wish_to_raise_the_level_comes_alone_and_names_one_that_is_known) {
-    struct message_request read;
-    ck_assert(read_wish("{\"level\":1}", 1, &read));
-    ck_assert(!read_wish("{\"level\":1}", 2, &read));
-    ck_assert(!read_wish("{\"level\":4711}", 1, &read));
-    ck_assert(!read_wish("{\"time\":true}", 1, &read));
-}
-END_TEST
-
 START_TEST(origins_that_make_no_sense_are_refused) {
     static const struct {
         const char *origins;
         const char *part;
     } rows[] = {
         {"7", "\"origins\" must be an array"},
+        {"[{\"at\":0,\"type\":\"cluster\"}]", "must be session"}, /* 1.2.0 asks for a level so. */
         {"[7]", "\"origins\" must hold objects only"},
         {"[{\"session\":1,\"seq\":1}]", "\"origins[0].at\" is missing"},
         {"[{\"at\":3,\"session\":1,\"seq\":1}]", "\"origins[0].at\" must be the position"},
@@ -153,7 +126,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, bounds_of_requests_must_cover_the_commands);
     tcase_add_test(tcase, origins_come_back_as_they_went_out);
     tcase_add_test(tcase, plain_commands_cost_nothing);
-    tcase_add_test(tcase, the_wish_to_raise_the_level_comes_alone_and_names_one_that_is_known);
     tcase_add_test(tcase, origins_that_make_no_sense_are_refused);
 }
 

@@ -259,8 +259,9 @@ static void run_command(struct run *run, const struct sample *sample) {
     bool rejected = check_result(run, verdict);
     require(run, !rejected || !changed, ORIGINAL, "a rejected command has changed the state");
     uint32_t needed = machine->level != NULL ? machine->level(run->action.data, run->action.size) : 0;
-    require(run, rejected || needed <= run->generator.level || needed <= machine_traits_of(machine)->founding_level,
-            ORIGINAL, "a command of a higher feature level was applied");
+    const bool predates_machine = machine == machine_etcd() && needed <= MACHINE_LEVEL_TIME; /* It has no level 0. */
+    require(run, rejected || needed <= run->generator.level || predates_machine, ORIGINAL,
+            "a command of a higher feature level was applied");
     require(run, may_grow || checked == MACHINE_REFUSED || size_of(run, ORIGINAL) <= size, ORIGINAL,
             "a command without growth has grown the state");
     run->changes += changed;

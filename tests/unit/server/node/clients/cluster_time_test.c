@@ -18,9 +18,6 @@ static struct cluster *time_cluster(size_t count, uint64_t seed, size_t *out_lea
         cluster->members[i].options.machine = machine_leases();
     }
     *out_leader = cluster_form(cluster);
-    struct client *upgrade = client_new(cluster, *out_leader);
-    node_upgrade(cluster_node(cluster, *out_leader), CLIENT_WAIT, client_proposed, upgrade);
-    assert_problem(client_await(upgrade), PROBLEM_NONE, false);
     return cluster;
 }
 

@@ -43,16 +43,6 @@ START_TEST(no_session_number_reaches_another_owner) {
 }
 END_TEST
 
-/* An older node would take the owner for an error, or ignore it. */
-START_TEST(owner_needs_its_feature_level) {
-    struct cluster *cluster = cluster_create(3, 2);
-    cluster_set_levels_unknown(cluster, 2, CLUSTER_LEVEL_NEWEST - ORIGIN_OWNER_LEVEL + 1);
-    cluster_form_old(cluster);
-    assert_problem(propose_as(cluster, 0, ANN, 0, 0, ""), PROBLEM_LEVEL_TOO_LOW, false);
-    cluster_destroy(cluster);
-}
-END_TEST
-
 struct observed {
     unsigned calls;
     raft_index index;
@@ -91,7 +81,6 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, session_exists_only_for_its_owner_and_survives_a_restart, 0, 2);
     tcase_add_test(tcase, no_session_number_reaches_another_owner);
-    tcase_add_test(tcase, owner_needs_its_feature_level);
     tcase_add_loop_test(tcase, observer_gets_the_index_after_the_client_has_gone, 0, 2);
 }
 

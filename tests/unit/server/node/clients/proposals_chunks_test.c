@@ -122,12 +122,8 @@ START_TEST(remaining_chunks_go_to_the_next_leader) {
 }
 END_TEST
 
-/* In the second run, the nodes know only the level before, as during an upgrade. */
 START_TEST(follower_forwards_one_chunk_at_a_time) {
     struct cluster *cluster = cluster_create(3, 5);
-    for (size_t i = 0; i < cluster->count; i++) {
-        cluster_set_levels_unknown(cluster, i, _i == 0 ? 0 : CLUSTER_LEVEL_NEWEST - CLUSTER_LEVEL_PIECES + 1);
-    }
     size_t leader = cluster_form(cluster);
     size_t follower = cluster_other(cluster, leader);
     cluster_run(cluster, 2 * HEARTBEAT_MS);
@@ -140,7 +136,7 @@ START_TEST(follower_forwards_one_chunk_at_a_time) {
         most = waiting > most ? waiting : most;
     }
     assert_all_done(large);
-    ck_assert_uint_eq(most, _i == 0 ? PER_CHUNK : LINES);
+    ck_assert_uint_eq(most, PER_CHUNK);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -252,7 +248,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, timeout_leaves_only_the_appended_chunk_unknown);
     tcase_add_test(tcase, nothing_takes_effect_after_a_lost_chunk);
     tcase_add_loop_test(tcase, remaining_chunks_go_to_the_next_leader, 0, 2);
-    tcase_add_loop_test(tcase, follower_forwards_one_chunk_at_a_time, 0, 2);
+    tcase_add_test(tcase, follower_forwards_one_chunk_at_a_time);
     tcase_add_test(tcase, full_queue_rejects_a_forwarded_request_only_as_a_whole);
     tcase_add_test(tcase, invalid_command_at_the_end_of_a_forwarded_chunk_fails_alone);
     tcase_add_test(tcase, failure_of_a_forwarded_chunk_rejects_the_rest);

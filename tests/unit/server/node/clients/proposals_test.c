@@ -195,14 +195,12 @@ static uint32_t count_level_call(const char *command, size_t size) {
     return machine_hashmap()->level(command, size);
 }
 
-START_TEST(commands_of_a_built_in_machine_are_not_parsed_for_their_level_at_level_3) {
+START_TEST(commands_are_not_parsed_for_their_level_at_the_newest) {
     struct machine machine = *machine_hashmap();
     machine.level = count_level_call;
     struct cluster *cluster = cluster_create(1, 25);
     cluster->members[0].options.machine = &machine;
-    cluster_set_levels_unknown(cluster, 0, CLUSTER_LEVEL_NEWEST - MACHINE_LEVEL_EVENTS);
     cluster_form(cluster);
-    ck_assert_uint_eq(cluster_node(cluster, 0)->applier.level, MACHINE_LEVEL_EVENTS);
     assert_result(client_await(cluster_propose(cluster, 0, PUT("a", "1"))), "{}");
     ck_assert_uint_eq(level_calls, 0);
     cluster_destroy(cluster);
@@ -565,7 +563,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, without_a_leader_a_command_is_held_until_there_is_one);
     tcase_add_test(tcase, a_command_held_until_its_time_is_over_was_never_taken);
     tcase_add_test(tcase, a_command_that_is_withdrawn_while_it_is_held_is_never_proposed);
-    tcase_add_test(tcase, commands_of_a_built_in_machine_are_not_parsed_for_their_level_at_level_3);
+    tcase_add_test(tcase, commands_are_not_parsed_for_their_level_at_the_newest);
     tcase_add_test(tcase, many_pending_commands_are_withdrawn_in_one_pass);
     tcase_add_test(tcase, when_time_is_over_for_an_entry_in_the_log_its_outcome_is_unknown);
     tcase_add_test(tcase, an_entry_that_another_one_replaced_is_rejected_when_that_one_is_committed);

@@ -267,8 +267,7 @@ START_TEST(inherited_state_grows_under_any_leader_after_the_upgrade) {
     }
     setting.leader = cluster_form_old(setting.cluster);
     fill(setting, 0, 9);
-    struct client *client = client_new(setting.cluster, setting.leader);
-    client->ticket = node_upgrade(cluster_node(setting.cluster, setting.leader), CLIENT_WAIT, client_proposed, client);
+    cluster_upgrade(setting.cluster);
     cluster_run(setting.cluster, 2000);
     ck_assert_uint_eq(cluster_node(setting.cluster, setting.leader)->applier.level, CLUSTER_LEVEL_NEWEST);
     size_t late = cluster_other(setting.cluster, setting.leader);

@@ -487,26 +487,6 @@ START_TEST(default_url_is_not_announced) {
 }
 END_TEST
 
-START_TEST(older_cluster_gets_no_new_fields_until_its_upgrade) {
-    struct cluster *cluster = create_named(3, 2);
-    cluster_set_levels_unknown(cluster, 1, CLUSTER_LEVEL_NEWEST - MEMBERS_PROFILE_LEVEL + 1);
-    cluster_start(cluster, 0);
-    cluster_start(cluster, 1);
-    cluster_await_leader(cluster);
-    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
-    ck_assert_int_eq(reserve(cluster, 2, true), PROBLEM_LEVEL_TOO_LOW);
-    ck_assert_str_eq(find_listed(cluster, 1, 0)->profile.name, "");
-    cluster_set_levels_unknown(cluster, 1, 0);
-    struct client *upgrade = client_new(cluster, 0);
-    upgrade->ticket = node_upgrade(cluster_node(cluster, 0), CLIENT_WAIT, client_proposed, upgrade);
-    client_await(upgrade);
-    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
-    ck_assert_str_eq(find_listed(cluster, 1, 0)->profile.name, "name1");
-    ck_assert_int_eq(reserve(cluster, 2, true), PROBLEM_NONE);
-    cluster_destroy(cluster);
-}
-END_TEST
-
 /* Lists member 2 with https. It keeps running at its http URL. */
 static struct cluster *relocate_to_https(size_t count, size_t leader) {
     struct cluster *cluster = form_named(count, count);
@@ -664,7 +644,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, follower_calls_a_new_leader_at_its_new_url, 0, 2);
     tcase_add_test(tcase, announced_url_expires);
     tcase_add_test(tcase, default_url_is_not_announced);
-    tcase_add_test(tcase, older_cluster_gets_no_new_fields_until_its_upgrade);
 }
 
 CHECK_MAIN(add_tests)

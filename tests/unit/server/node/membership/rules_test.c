@@ -181,17 +181,6 @@ START_TEST(lowest_id_founds_and_cluster_forms_once_all_hold_the_configuration) {
 }
 END_TEST
 
-START_TEST(a_cluster_begins_at_the_newest_level_that_all_know) {
-    const struct rules_own own = blank_own();
-    const uint64_t newest[] = {CLUSTER_LEVEL_NEWEST, CLUSTER_LEVEL_NEWEST + 1};
-    const uint64_t older[] = {CLUSTER_LEVEL_NEWEST, CLUSTER_LEVEL_FOUNDING};
-    const uint64_t oldest[] = {CLUSTER_LEVEL_NEWEST, CLUSTER_LEVEL_FOUNDING - 1};
-    ck_assert_uint_eq(rules_first_level(&own, newest, 2), CLUSTER_LEVEL_NEWEST);
-    ck_assert_uint_eq(rules_first_level(&own, older, 2), CLUSTER_LEVEL_FOUNDING);
-    ck_assert_uint_eq(rules_first_level(&own, oldest, 2), 0);
-}
-END_TEST
-
 /* -- What a blank node requests in order to join -- */
 
 static const struct {
@@ -425,7 +414,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, outsider_only_takes_a_place_that_exists, 0, sizeof change_cases / sizeof *change_cases);
     tcase_add_loop_test(tcase, listed_peer_is_classified_by_its_probe_response, 0, ROWS(founder_cases));
     tcase_add_loop_test(tcase, lowest_id_founds_and_cluster_forms_once_all_hold_the_configuration, 0, ROWS(next_cases));
-    tcase_add_test(tcase, a_cluster_begins_at_the_newest_level_that_all_know);
     tcase_add_loop_test(tcase, joining_node_chooses_its_request_by_the_probe_response, 0, ROWS(join_cases));
     tcase_add_test(tcase, unreachable_peer_gets_no_join_request);
     tcase_add_loop_test(tcase, leaderless_member_detects_its_removal_or_move, 0, ROWS(stay_cases));

@@ -668,16 +668,6 @@ START_TEST(at_the_quota_only_a_timer_that_adds_data_waits) {
 }
 END_TEST
 
-START_TEST(below_its_level_the_node_rejects_a_timer) {
-    cluster_node(cluster, leader)->applier.level = MACHINE_LEVEL_TIMERS - 1;
-    struct client *client = schedule("t", STORE("a", "1"), 10);
-    cluster_node(cluster, leader)->applier.level = MACHINE_LEVEL_TIMERS;
-    ck_assert_ptr_nonnull(strstr(echo.request, "\"may_schedule\":false"));
-    ck_assert_ptr_nonnull(strstr(client->lines[0].problem.detail, "raftctl upgrade"));
-    ck_assert_uint_eq(find_key("t"), 0);
-}
-END_TEST
-
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up_timers, tear_down);
     tcase_add_loop_test(tcase, a_result_or_a_refusal_ends_a_timer_at_its_time, 0, 2);
@@ -726,7 +716,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, thousands_of_timers_in_quarantine_let_another_pass);
     tcase_add_test(tcase, timers_wait_for_a_process_that_can_run_them);
     tcase_add_test(tcase, at_the_quota_only_a_timer_that_adds_data_waits);
-    tcase_add_test(tcase, below_its_level_the_node_rejects_a_timer);
 }
 
 CHECK_MAIN(add_tests)

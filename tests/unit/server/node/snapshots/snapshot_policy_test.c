@@ -60,8 +60,8 @@ static bool set_flags(struct snapshot_facts *facts, unsigned bits) {
 static void check_snapshot(const struct snapshot_facts *facts) {
     const enum snapshot_purpose purpose = snapshot_policy_choose_snapshot(facts);
     const bool begins = purpose != SNAPSHOT_NOT_DUE;
-    const bool is_urgent = (facts->requests & (REQUEST(CLIENT) | REQUEST(NEW_VERSION) | REQUEST(BACKUP))) != 0;
-    const bool saves_state = (facts->requests & (REQUEST(NEW_VERSION) | REQUEST(LOST_FILES))) != 0;
+    const bool is_urgent = (facts->requests & (REQUEST(CLIENT) | REQUEST(BACKUP))) != 0;
+    const bool saves_state = (facts->requests & REQUEST(LOST_FILES)) != 0;
     const bool is_running = !facts->is_stopping || facts->is_handing_over || saves_state;
     const bool is_allowed = facts->can_take && facts->has_new_state && is_running && (!facts->is_backing_off || is_urgent);
     const bool frees =

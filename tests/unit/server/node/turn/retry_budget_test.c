@@ -44,12 +44,9 @@ START_TEST(budget_begins_with_the_upgrade) {
     struct cluster *cluster = cluster_create(1, 2);
     cluster_set_levels_unknown(cluster, 0, CLUSTER_LEVEL_NEWEST - CLUSTER_LEVEL_BUDGET + 1);
     cluster_form(cluster);
-    cluster_set_levels_unknown(cluster, 0, 0);
     resize_member(cluster, 0, SMALL_BYTES);
     assert_budget(cluster, 0);
-    ck_assert_ptr_nonnull(cluster_status(cluster, 0).upgrade_adds);
-    struct client *raise = client_new(cluster, 0);
-    raise->ticket = node_upgrade(cluster_node(cluster, 0), (struct node_wait){SETTLE_MS, true}, client_proposed, raise);
+    cluster_upgrade(cluster);
     assert_budget(cluster, SMALL_BYTES);
     cluster_destroy(cluster);
 }
