@@ -265,9 +265,10 @@ void answer_problem_with(struct request *request, const struct problem *problem,
     world.spread = true;
 }
 
-/* A body of one line with several JSON values. */
+/* A body of one line with several JSON values, or one that begins in a wider encoding than UTF-8. */
 void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset) {
-    require(json_has_second_value(body, size, offset), "a body with one value is rejected as joined lines");
+    require(memchr(body, '\0', size < 4 ? size : 4) != nullptr || json_has_second_value(body, size, offset),
+            "a body with one value is rejected as joined lines");
     answer_problem_with(request, &(struct problem){.code = PROBLEM_BAD_JSON}, "offset", offset);
 }
 
