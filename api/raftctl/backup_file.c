@@ -33,10 +33,11 @@ static uint64_t backup_length(FILE *file) {
  * before them in `out_crc`. Returns false if a read fails. */
 static bool compute_checksum(FILE *file, struct backup *backup, uint32_t *out_crc, char out_end[SNAPSHOT_FORMAT_END]) {
     char chunk[SNAPSHOT_FORMAT_END + CHUNK_BYTES];
-    size_t held = 0, got;
+    size_t held = 0;
     uint64_t left = backup_length(file);
     *out_crc = 0;
-    while ((got = fread(chunk + held, 1, left < CHUNK_BYTES ? (size_t)left : CHUNK_BYTES, file)) > 0) {
+    while (left > 0 && !feof(file) && !ferror(file)) {
+        const size_t got = fread(chunk + held, 1, left < CHUNK_BYTES ? (size_t)left : CHUNK_BYTES, file);
         left -= got;
         backup->bytes += got;
         held += got;
@@ -80,8 +81,7 @@ static const char *check_file(FILE *file, struct backup *backup) {
     case SNAPSHOT_FORMAT_VALUE:
         return "has a damaged header. " FAILURE_SHELL;
     }
-    rewind(file);
-    if (!compute_checksum(file, backup, &crc, end)) {
+    if (fseek(file, 0, SEEK_SET) != 0 || !compute_checksum(file, backup, &crc, end)) {
         return describe_read_error();
     }
     if (backup->bytes < SNAPSHOT_FORMAT_MIN || crc != bytes_get_u32(end)) {

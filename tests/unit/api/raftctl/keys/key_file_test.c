@@ -26,11 +26,10 @@ static void on_warning(void *context, uint64_t line, const char *text) {
 
 /* Returns the entries, or "line N: CAUSE". */
 static const char *parse_bytes(const char *bytes, size_t size, const char *encoding, size_t chunk_bytes) {
-    FILE *file = tmpfile();
+    FILE *file = fmemopen((char *)bytes, size, "r");
     FILE *out = fmemopen(parsed, sizeof parsed, "w");
     parsed[0] = warning[0] = '\0';
-    fwrite(bytes, 1, size, file);
-    rewind(file);
+    ck_assert(file != nullptr && out != nullptr);
     reader = (struct reader){.on_entry = on_entry, .on_warning = on_warning, .context = out};
     source_open(&reader.source, file, encoding, ENTRY_MAX);
     reader.source.chunk_bytes = chunk_bytes;
