@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// A client for raftd that needs only Node 18. It keeps trying while nodes fail, and a command takes effect once however often it is sent.
+// A client for raftd that needs only Node.js. It keeps trying while nodes fail, and a command takes effect once however often it is sent.
 //
 //   node raft.mjs propose <FILE    each line is a command in JSON; prints the result of each
 //   node raft.mjs query <FILE      each line is a query
