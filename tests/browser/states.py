@@ -692,11 +692,12 @@ class DesignedStates(PageCase):
         grown = self.browser.run_async(  # More updates than are kept of anything, without the time that they take.
             "const done = arguments[arguments.length - 1];"
             "Promise.all(['charts/series.js', 'timeline.js'].map((file) => import(`${location.origin}/${file}`))).then(async"
-            " ([charts, lines]) => { const status = { id: 1, commit_index: 1, disk_write_ms: {}, storage_bytes: 1 };"
+            " ([charts, lines]) => { const sample = { age_ms: 0, commit_index: 1 };"
             " const real = performance.now.bind(performance); let past = 0; performance.now = () => real() + past;"
             " const series = new charts.Series(); const line = new lines.TimeLine();"
             " for (let second = 0; second < 320; second += 1) { past += 1000;"
-            "  series.take([{ id: 1, status }]); line.see([{ id: 1, reachable: second % 2 === 0 }]); }"
+            "  series.take([{ id: 1, status: { id: 1, sample, clock: { elapsed_us: 1000 * past } } }]);"
+            "  line.see([{ id: 1, reachable: second % 2 === 0 }]); }"
             " performance.now = real; done([series.received.get(1).length, line.own.get(1).length]); })",
         )
         self.assertEqual([300, 64], grown)
