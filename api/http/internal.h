@@ -2,6 +2,7 @@
 #ifndef RAFTD_API_HTTP_INTERNAL_H
 #define RAFTD_API_HTTP_INTERNAL_H
 
+#include "api/http/peer_releases.h"
 #include "api/http/api_options.h"
 #include "api/http/client_urls.h"
 #include "api/metrics/clients.h"
@@ -98,7 +99,8 @@ struct api {
     bool has_replayed;                   /* The state has all entries that were known to be committed at the start. */
     uint64_t next_recheck_ms;
     struct log_limit certificate_log;
-    struct log_limit release_log; /* For peers that run too old a release. */
+    struct peer_releases peer_releases;
+    struct log_limit release_log; /* For the peers that `peer_releases` rejects. */
     struct limit_hits limit_hits[LIMIT_COUNT];
 };
 

@@ -4,31 +4,18 @@
 #include "api/http/answer.h"
 #include "api/http/connections.h"
 #include "api/http/http.h"
-#include "server/base/level.h"
-
-#include <inttypes.h>
-#include <string.h>
 
 /* The node may do what it was asked; nobody is left to hear of it. The ticket finds no request any more. */
 static void undo(struct request *request) {
     request->ticket = 0;
 }
 
-/* Returns false with a problem if the sender runs a release before the previous one. It may not keep the rules that this
- * node relies on: a leader before 0.5.0 can apply a forwarded write twice. */
 static bool check_release(struct request *request, raft_node_id from, struct problem *out_problem) {
-    static const char product[] = "raftd/";
+    struct api *api = request->api;
     size_t size;
-    const char *agent = http_field(request, "User-Agent", &size);
-    if (agent == nullptr || strncmp(agent, product, strlen(product)) != 0 ||
-        strverscmp(agent + strlen(product), RELEASE_PREVIOUS) >= 0) {
+    if (peer_releases_check(&api->peer_releases, from, http_field(request, "User-Agent", &size), out_problem)) {
         return true;
     }
-    struct api *api = request->api;
-    problem_set(out_problem, PROBLEM_FORBIDDEN, false,
-                "node %" PRIu64 " runs %.16s, but raftd " RAFTD_VERSION " needs " RELEASE_PREVIOUS
-                " or later: stop all nodes, and start them with " RAFTD_VERSION,
-                from, agent);
     if (log_limit_allow(&api->release_log, out_problem->detail, api->now_ms)) {
         diagnostics_write(api->options.diagnostics, DIAGNOSTICS_WARNING, "upgrade", "%s", out_problem->detail);
     }

@@ -53,6 +53,25 @@ START_TEST(a_release_before_the_previous_one_is_rejected_with_the_step) {
 }
 END_TEST
 
+static unsigned request_vote(struct harness *harness, const char *head) {
+    struct reply reply = ask(harness, "POST", "/raft/v1/request_vote", head, VOTE);
+    const unsigned status = reply.status;
+    reply_free(&reply);
+    return status;
+}
+
+/* The connections for AppendEntries send no User-Agent. */
+START_TEST(an_outdated_sender_stays_rejected_until_it_names_a_newer_release) {
+    struct harness *harness = harness_begin();
+    ck_assert_uint_eq(request_vote(harness, ""), 200);
+    ck_assert_uint_eq(request_vote(harness, "User-Agent: raftd/0.4.0\r\n"), 403);
+    ck_assert_uint_eq(request_vote(harness, ""), 403);
+    ck_assert_uint_eq(request_vote(harness, "User-Agent: raftd/" RAFTD_VERSION "\r\n"), 200);
+    ck_assert_uint_eq(request_vote(harness, ""), 200);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(a_refusal_is_a_problem_with_its_status) {
     struct harness *harness = harness_begin();
     problem_set(&harness->node->problem, PROBLEM_WRONG_CLUSTER, false, "not this cluster");
@@ -199,6 +218,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_request_reaches_the_node_and_its_answer_the_peer);
     tcase_add_loop_test(tcase, a_release_before_the_previous_one_is_rejected_with_the_step, 0, 6);
+    tcase_add_test(tcase, an_outdated_sender_stays_rejected_until_it_names_a_newer_release);
     tcase_add_test(tcase, a_refusal_is_a_problem_with_its_status);
     tcase_add_test(tcase, a_refusal_that_passes_says_when_to_try_again);
     tcase_add_test(tcase, what_is_malformed_never_reaches_the_node);

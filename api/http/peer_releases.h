@@ -1,0 +1,21 @@
+/* Rejects the requests of nodes that run a release before the previous one (server/base/level.h). Such a node may not keep
+ * the rules that this one relies on: a leader before 0.5.0 can apply a forwarded write twice.
+ *
+ * A node names its release in User-Agent, except on its connections for AppendEntries. It opens those only after a request
+ * with that field, so a sender stays rejected until it names a newer release. */
+#ifndef RAFTD_PEER_RELEASES_H
+#define RAFTD_PEER_RELEASES_H
+
+#include "server/common/problem.h"
+#include "server/raft/raft.h"
+
+/* Zero-initialize to begin. */
+struct peer_releases {
+    raft_node_id outdated[RAFT_MEMBERS_MAX]; /* The senders whose last User-Agent was too old. */
+    size_t count;
+};
+
+/* Returns false with a problem if the sender must be rejected. `agent` is the request's User-Agent, or nullptr. */
+bool peer_releases_check(struct peer_releases *releases, raft_node_id from, const char *agent, struct problem *out_problem);
+
+#endif
