@@ -114,7 +114,7 @@ static void on_call(void *context, enum fake_call_kind kind) {
     static const unsigned roles[] = {
         [FAKE_PROPOSE] = HELD_WRITE | HELD_ADMIN,
         [FAKE_CHANGE_SESSION] = HELD_WRITE | HELD_ADMIN,
-        [FAKE_UPGRADE] = HELD_ADMIN,
+        [FAKE_AWAIT_LEVEL] = HELD_ADMIN,
         [FAKE_READ_SESSION] = HELD_WRITE | HELD_ADMIN,
         [FAKE_QUERY] = HELD_ANY_BUT_PEER,
         [FAKE_LOG] = HELD_ANY_BUT_PEER,

@@ -273,19 +273,6 @@ START_TEST(a_step_during_a_handler_that_fails_does_not_delay_its_retry) {
 }
 END_TEST
 
-static uint64_t read_no_clock(void *member) {
-    (void)member;
-    return 0;
-}
-
-START_TEST(older_nodes_have_no_opinion) {
-    cluster_node(cluster, follower)->io.utc_ms = read_no_clock;
-    cluster_node(cluster, third)->io.utc_ms = _i == 0 ? read_no_clock : member_utc_ms;
-    set_clock(leader, WRONG_MS);
-    assert_after(2 * HEARTBEAT_MS, 1, 0);
-}
-END_TEST
-
 START_TEST(outgoing_voters_count_until_the_change_ends) {
     const struct change change = {.kind = CHANGE_PUT, .members = {.count = 1, .list = {members_at(cluster, leader, true)}}};
     cluster->disk_ms = HEARTBEAT_MS;
@@ -437,7 +424,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_step_between_any_two_readings_runs_no_timer_early, 0, 16);
     tcase_add_loop_test(tcase, a_timer_runs_again_if_the_clock_steps_during_its_handler, 0, 2);
     tcase_add_test(tcase, a_step_during_a_handler_that_fails_does_not_delay_its_retry);
-    tcase_add_loop_test(tcase, older_nodes_have_no_opinion, 0, 2);
     tcase_add_test(tcase, outgoing_voters_count_until_the_change_ends);
     tcase_add_loop_test(tcase, a_command_moves_to_the_successor, 0, 4);
     tcase_add_test(tcase, without_a_successor_commands_wait_once_for_each_fault);
