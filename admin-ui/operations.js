@@ -30,7 +30,7 @@ export function summarizeService(status) {
     const troubled = (status?.operations ?? []).flatMap((one) =>
         incidentKinds.filter((kind) => isRecent(one[kind])).map((kind) => one.op + kind),
     );
-    return [status?.sources, status?.query_sources, status?.timer_lateness_ms >= lateMs, ...troubled].join();
+    return [status?.sources, status?.timer_lateness_ms >= lateMs, ...troubled].join();
 }
 
 /**
@@ -88,14 +88,11 @@ const describePlace = (node, agoMs) => `on node ${node}, ${duration(agoMs / 1000
 /** @param {Cluster["nodes"]} nodes */
 function describeSources(nodes) {
     const known = nodes.filter(({ status }) => status?.sources);
-    const isMixed = known.some(({ status }) => status.query_sources || status.sources !== known[0].status.sources);
+    const isMixed = known.some(({ status }) => status.sources !== known[0].status.sources);
     if (known.length === 0) return { isMixed, words: "" };
     const checksum = known[0].status.sources.slice(0, 8);
     if (!isMixed) return { isMixed, words: `The nodes run the same code (checksum ${checksum})` };
-    const each = known.map(({ id, status }) => {
-        const hashes = [status.sources, status.query_sources].filter(Boolean).map((hash) => hash.slice(0, 8));
-        return `node ${id}: ${hashes.join(" and ")}`;
-    });
+    const each = known.map(({ id, status }) => `node ${id}: ${status.sources.slice(0, 8)}`);
     return { isMixed, words: `The nodes run different code. Checksums on ${each.join("; ")}` };
 }
 
