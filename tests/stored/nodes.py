@@ -17,6 +17,7 @@ PORTS = {1: 7901, 2: 7902, 3: 7903}
 PEER_PORTS = {1: 7911, 2: 7912, 3: 7913}  # With etcd's options.
 # The order in which the nodes start. The first two are a majority, and only the first has a log that can win their election.
 ORDERS = {"tail_committed": (1, 3, 2), "tail_dropped": (2, 3, 1)}
+REPLAY_DEADLINE = 300  # In seconds. Some statements of SQLite use their whole budget.
 DEFAULT_QUOTA = 8 << 20
 SMALL_MEMORY = {"LD_PRELOAD": f"{LIBRARIES}/small_memory.so", "SMALL_MEMORY_BYTES": str(5 * DEFAULT_QUOTA)}
 

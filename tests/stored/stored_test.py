@@ -11,9 +11,9 @@ import unittest
 from pathlib import Path
 
 from backups import recover
-from harness import DEADLINE, RAFTD, ROOT, findings, wait_for
+from harness import RAFTD, ROOT, findings, wait_for
 from node_logs import LoggedTest
-from nodes import DEFAULT_QUOTA, ORDERS, SMALL_MEMORY, Build, Site, omit_history, read, send_until_decided, unpack, wait_until_equal
+from nodes import DEFAULT_QUOTA, ORDERS, REPLAY_DEADLINE, SMALL_MEMORY, Build, Site, omit_history, read, send_until_decided, unpack, wait_until_equal
 
 BUILD = Build(Path(RAFTD), Path(ROOT))
 OUTCOME = ("status", "result", "refusal")  # The members of a response that a retry must repeat.
@@ -38,7 +38,7 @@ class Fixture(LoggedTest):
     def run_program(self, *command):
         """Returns the lines of JSON that a command prints. It must succeed without a warning."""
         done = subprocess.run(list(map(str, command)), env=os.environ | BUILD.get_environment(), stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=2 * DEADLINE, check=False)
+                              capture_output=True, text=True, timeout=REPLAY_DEADLINE, check=False)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         return [json.loads(line) for line in done.stdout.split("\n") if line.startswith("{")]
 
@@ -48,7 +48,7 @@ class Fixture(LoggedTest):
 
     def start_single(self, *options, **keywords):
         node = self.site.start(BUILD, 1, *options, size=1, **keywords)
-        node.wait_ready()
+        wait_for(node.ready, "the node has replayed its log", REPLAY_DEADLINE)
         return node
 
     def restore(self, **keywords):
