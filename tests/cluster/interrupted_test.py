@@ -92,7 +92,7 @@ class InterruptedTest(ClusterTest):
 
     def test_interrupted_acquisition_releases_the_lock(self):
         node = self.start_node()
-        node.propose({"op": "set", "key": "first", "value": 1})  # Any feature level raise happens before this write.
+        node.propose({"op": "set", "key": "first", "value": 1})  # The entries of the node's start precede this write.
         before = node.status()["last_index"]
         self.stall_disk()
         process = self.spawn(RAFTCTL, "lock", "job", "--ttl", "60s", "--", "true")

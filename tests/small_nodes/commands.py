@@ -35,13 +35,6 @@ class Hashmap:
         return [b'{"op":"txn","then":[%s]}' % b",".join([self.set % (key, value) for key in part]) for part in split(keys, TXN_KEYS)]
 
 
-class FirstHashmap(Hashmap):
-    """The first release has no txn and no TTL."""
-
-    def put_all(self, keys, value):
-        return [self.swap(key, value) for key in keys]
-
-
 class Etcd:
     def encode(self, value):
         return b64encode(value)

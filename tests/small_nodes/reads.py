@@ -59,7 +59,7 @@ def notify_watches(cluster, client, calls, keys):
 
 
 def read_in_parallel(cluster):
-    value = cluster.make_value(750_000)  # In base64, it still fits into a command of 0.1.0.
+    value = cluster.make_value(750_000)  # In base64, it still fits into a command.
     cluster.put([DOCUMENT], value)
     with Client(cluster.node.port) as client:
         connections = [Http1(client) for _ in range(100)]

@@ -6,7 +6,7 @@ import re
 import signal
 import time
 
-from commands import Etcd, FirstHashmap, Hashmap
+from commands import Etcd, Hashmap
 from harness import Client, Cluster, wait_for
 from memory import MemoryLimit
 
@@ -53,9 +53,8 @@ class SmallCluster(Cluster):
         super().__init__(heartbeat="100ms", election="3s", extra=["--machine", scenario.machine, *scenario.flags])
         for node in self.nodes:
             node.program = program.path
-        self.program, self.scenario = program, scenario
-        hashmap = Hashmap(expires=scenario.data == "expiring") if "etcd" in program.features else FirstHashmap()
-        self.commands = Etcd() if scenario.machine == "etcd" else hashmap
+        self.scenario = scenario
+        self.commands = Etcd() if scenario.machine == "etcd" else Hashmap(expires=scenario.data == "expiring")
         self.memory = MemoryLimit(self.nodes, scenario.mib * MIB, cgroup)
         self.random = random.Random(0)
         self.node = None  # The node that clients use: the leader, which holds the most.

@@ -9,8 +9,8 @@ memory-tests: all preloads $(memory_units)
 	@tests/run-cluster-tests $(BUILD)/raftd $(BUILD)/tests/cluster account
 
 ##@ Search for bugs
-small-nodes: memory-tests ## run workloads on nodes of 128 to 512 MiB, also with each release: ONLY='--size 128'
-	@releases=$$(tests/cluster/upgrade/run --build --optimized) && $(small_nodes) --previous $$(printf '%s/raftd ' $$releases) $(ONLY)
-small-nodes-short: all $(BUILD)/tests/cluster/small_cgroup.so ## run most of them on nodes of 128 MiB, without the releases
+small-nodes: memory-tests ## run workloads on nodes of 128 to 512 MiB, also with the previous release: ONLY='--size 128'
+	@release=$$(tests/cluster/upgrade/run --build --optimized) && $(small_nodes) --previous $${release:+"$$release/raftd"} $(ONLY)
+small-nodes-short: all $(BUILD)/tests/cluster/small_cgroup.so ## run most of them on nodes of 128 MiB, without the previous release
 	@$(small_nodes) --size 128 --data large history
 	@$(small_nodes) --size 128 --data expiring --workload retry catch-up

@@ -1,4 +1,4 @@
-"""Runs workloads on three nodes under a memory limit, and compares this version with earlier releases. See README.md."""
+"""Runs workloads on three nodes under a memory limit, and compares this version with the previous release. See README.md."""
 
 import argparse
 import contextlib
@@ -20,9 +20,9 @@ from memory import find_cgroup
 from small_cluster import MIB, CutOff, Failure, SmallCluster
 
 Scenario = namedtuple("Scenario", "mib machine data flags", defaults=[()])
-Program = namedtuple("Program", "path name features")
-# `data` lists the data sets on which it runs. `needs` is a feature of the program; "etcd" and "grpc" also need that state machine.
-Workload = namedtuple("Workload", "run data needs", defaults=[None])
+Program = namedtuple("Program", "path name")
+# `data` lists the data sets on which it runs. `machine` is the state machine that it needs, if any.
+Workload = namedtuple("Workload", "run data machine", defaults=[None])
 # `keys` is the number of keys that the cluster has accepted. `load` lists the workloads that it has run, this one included.
 Result = namedtuple("Result", "outcome peak_mib keys load detail")
 
@@ -32,42 +32,37 @@ DATA = ["empty", *FILLED]
 INAPPLICABLE = [("hashmap", "history"), ("etcd", "expiring")]
 WORKLOADS = {
     "keyed": Workload(writes.write_with_keys, ["large"]),
-    "grpc-txns": Workload(reads.read_in_writing_txns, ["large"], "grpc"),
+    "grpc-txns": Workload(reads.read_in_writing_txns, ["large"], "etcd"),
     "many-keys": Workload(writes.write_with_many_keys, ["small"]),
     "retry": Workload(writes.retry_after_large_results, ["empty", "expiring", "history"]),
     "sessions": Workload(writes.write_in_sessions, ["small", "large"]),
     "rewrites": Workload(writes.rewrite_keys, FILLED),
     "reads": Workload(reads.read_in_parallel, ["empty", "large"]),
-    "grpc-reads": Workload(reads.read_in_parallel_by_grpc, ["empty", "large"], "grpc"),
+    "grpc-reads": Workload(reads.read_in_parallel_by_grpc, ["empty", "large"], "etcd"),
     "sort": Workload(reads.sort_in_txn, ["small", "history"], "etcd"),
-    "pages": Workload(reads.list_pages, ["small", "large"], "kv"),
-    "stream": Workload(reads.list_by_stream, ["small", "large"], "kv"),
-    "grpc-list": Workload(reads.list_by_grpc, ["small", "large"], "grpc"),
-    "watches": Workload(reads.watch_keys, DATA, "kv"),
-    "grpc-watches": Workload(reads.watch_keys_by_grpc, DATA, "grpc"),
+    "pages": Workload(reads.list_pages, ["small", "large"]),
+    "stream": Workload(reads.list_by_stream, ["small", "large"]),
+    "grpc-list": Workload(reads.list_by_grpc, ["small", "large"], "etcd"),
+    "watches": Workload(reads.watch_keys, DATA),
+    "grpc-watches": Workload(reads.watch_keys_by_grpc, DATA, "etcd"),
     "connections": Workload(reads.keep_idle_connections, DATA),
     "backup": Workload(writes.download_backup, FILLED),
-    "grpc-backup": Workload(reads.download_backup_by_grpc, ["small", "large"], "grpc"),
+    "grpc-backup": Workload(reads.download_backup_by_grpc, ["small", "large"], "etcd"),
     "catch-up": Workload(writes.catch_up_by_snapshot, FILLED),
     "restart": Workload(writes.restart_nodes, FILLED),
 }
 # The one exception to the comparison. It excuses only a rejection, and only if the same load is served with smaller buffers.
 EXCEPTED_WORKLOAD, EXCEPTED_MIB, EXCEPTED_DATA = "connections", 128, "expiring"
-EXCEPTION = "1,000 idle connections may not fit beside a full quota of small keys with a TTL; the smaller buffers of 0.3.0 broke pipelining"
+EXCEPTION = "1,000 idle connections may not fit beside a full quota of small keys with a TTL"
 
 
 def inspect_program(path):
     version = subprocess.check_output([path, "--version"], text=True).split()[1]
-    number = tuple(map(int, version.split(".")[:2]))
-    features = {name for name, since in {"grpc": (0, 2), "kv": (0, 3), "quota": (0, 3)}.items() if number >= since}
-    if "etcd" in subprocess.check_output([path, "--help"], text=True):  # Two releases are 0.1.0, and only the second has it.
-        features.add("etcd")
-    return Program(os.path.abspath(path), version, features)
+    return Program(os.path.abspath(path), version)
 
 
-def can_run(program, scenario, workload):
-    features = program.features if scenario.machine == "etcd" else program.features - {"etcd", "grpc"}
-    return scenario.data in workload.data and workload.needs in {None, *features}
+def can_run(scenario, workload):
+    return scenario.data in workload.data and workload.machine in (None, scenario.machine)
 
 
 def attempt(cluster, action):
@@ -88,14 +83,14 @@ def attempt(cluster, action):
 class Run:
     """One scenario on one program. The workloads share a cluster, so that their memory adds up, until a node is killed."""
 
-    def __init__(self, program, scenario, options, keys_without_quota=0):
+    def __init__(self, program, scenario, options):
         self.program, self.scenario, self.options = program, scenario, options
-        self.keys = keys_without_quota
+        self.keys = 0
         self.results = {}
         self.log_paths = []
 
     def fill(self, cluster):
-        self.keys = writes.fill(cluster.start(), self.keys)
+        self.keys = writes.fill(cluster.start())
 
     def measure(self, cluster, name, workload):
         """Runs the workload, and returns its outcome."""
@@ -110,9 +105,7 @@ class Run:
         return result.outcome
 
     def run(self, names):
-        if self.scenario.machine == "etcd" and "etcd" not in self.program.features:
-            return self.results
-        names = [name for name in names if can_run(self.program, self.scenario, WORKLOADS[name])]
+        names = list(names)
         while names:
             with contextlib.ExitStack() as stack:
                 cluster = SmallCluster(self.program, self.scenario, self.options.cgroup)
@@ -154,14 +147,14 @@ def format_result(name, result):
 
 def run_scenario(scenario, options):
     """Prints the scenario's table, and returns its problems."""
-    names = [name for name, workload in WORKLOADS.items() if name in options.workload and can_run(options.raftd, scenario, workload)]
+    names = [name for name, workload in WORKLOADS.items() if name in options.workload and can_run(scenario, workload)]
     if not names:
         return None
     title = f"--size {scenario.mib} --machine {scenario.machine} --data {scenario.data}"
     print(f"\n{title}", flush=True)
     first_run = Run(options.raftd, scenario, options)
     results = first_run.run(names)
-    earlier = [(program.name, Run(program, scenario, options, results["fill"].keys).run(names)) for program in options.previous]
+    earlier = [(program.name, Run(program, scenario, options).run(names)) for program in options.previous]
     columns = [(options.raftd.name, results), *earlier]
     rows = [[name, *(format_result(name, column.get(name)) for _, column in columns)] for name in ["fill", *names]]
     for row in [["", *(name for name, _ in columns)], *rows]:
@@ -196,7 +189,6 @@ def parse_options():
     parser.add_argument("--watcher", action="store_true", help="use no cgroup")
     parser.add_argument("--verbose", action="store_true", help="print each result at once, with its time and reason")
     options = parser.parse_args()
-    options.previous.sort(key=lambda program: (program.name, len(program.features)), reverse=True)
     options.cgroup = None if options.watcher else find_cgroup()
     return options
 

@@ -30,14 +30,11 @@ def write_keys(cluster, numbers):
         cluster.put(keys, cluster.make_value(SMALL_VALUE))
 
 
-def fill(cluster, keys_without_quota):
+def fill(cluster):
     """Writes the scenario's data. Returns the number of keys that were accepted, in whole batches."""
     data, step = cluster.scenario.data, get_batch_keys(cluster)
     goal = {"empty": 0, "history": (cluster.scenario.mib - 32) * 1250}.get(data)
-    if "quota" in cluster.program.features:
-        require(0 < cluster.read_status()["state"]["max_bytes"] < cluster.memory.limit, "the quota does not follow from the memory limit")
-    else:
-        goal = keys_without_quota
+    require(0 < cluster.read_status()["state"]["max_bytes"] < cluster.memory.limit, "the quota does not follow from the memory limit")
     with contextlib.suppress(QuotaReached):
         while goal is None or cluster.keys < goal:
             write_keys(cluster, range(cluster.keys, cluster.keys + step))
