@@ -59,7 +59,7 @@ ROUTES = {
     "GET /v1/watch": [Use("read", None, lambda f, node: {"?": {"from": f.index}}, reveals=True)],
 
     "POST /v1/leader/transfer": [Use("admin", "leader", lambda f, node: {"to": f.ids[f.follower.number]})],
-    "POST /v1/upgrade": [Use("admin")],  # A new cluster has the newest level.
+    "POST /v1/upgrade": [Use("admin")],  # It only waits for the newest level.
     "POST /v1/snapshot": [Use("admin", "snapshot")],
     "GET /v1/snapshot": [Use("admin", "snapshot", reveals=True)],
     "GET /v1/tracebacks": [Use("admin")],

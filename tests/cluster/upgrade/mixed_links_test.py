@@ -1,4 +1,4 @@
-"""Clusters of this version and an earlier one replicate under either leader: with TLS, and through nginx and HAProxy."""
+"""Clusters of this version and the previous release replicate under either leader: with TLS, and through nginx and HAProxy."""
 
 import os
 import pathlib
@@ -27,7 +27,6 @@ def join_certificate(cluster):
     return path
 
 
-@unittest.skipUnless(PREVIOUS, "needs PREVIOUS_RAFTD")
 class MixedLinksTest(ClusterTest):
     def create_cluster(self, tls=False, etcd=False):
         """Returns a cluster whose nodes call each other at the ports of a proxy, and the node's port for each of these."""

@@ -1,8 +1,6 @@
-"""Services with the nodes, the libraries and the data of a release. PREVIOUS_RAFTD is its raftd, and PREVIOUS_COMMIT its commit."""
+"""Services with the nodes, the libraries and the data of the previous release."""
 
-import os
 import shutil
-import subprocess
 import unittest
 from pathlib import Path
 from typing import Any
@@ -10,20 +8,19 @@ from typing import Any
 from backups import all_vote, restoring
 from harness import LIBRARIES, RAFTD, ROOT, Cluster, Node, wait_for
 from ledgers import Clients, LedgerTest
-from raftctl import FAILED, ctl, url
+from raftctl import ctl, url
 from replays import commit, run_replay, save_backup
 from support import JAVASCRIPT, PYTHON, edit
-from versions import NEWER_FORMAT, PREVIOUS, level
+from versions import PREVIOUS, extract_libraries, transfer_leadership
 
 VALUES = {"": None, 'a"\n\0': {"list": [1, 2.5, "é\\"]}, "\uffff": 2**64 + 1, "😀": "x" * 100_000}
 TRANSFER = {"op": "transfer", "name": "first", "source": "ann", "target": "bob"}
 # A result with a random ID, a refusal with one, and an exception. The ledger refuses an amount that its fee rounds up to 5.
 COMMANDS = {"result": TRANSFER | {"amount": 1}, "refusal": TRANSFER | {"amount": 4}, "error": TRANSFER | {"amount": 1, "target": "missing"}}
-TIMERS_LEVEL = 7
 HOUR = 3600
 
 
-def defer_transfer(name: str, seconds: int = 1) -> dict[str, Any]:
+def defer_transfer(name: str, seconds: int) -> dict[str, Any]:
     return {"op": "defer", "key": f"timer/{name}", "command": COMMANDS["result"] | {"name": name}, "seconds": seconds}
 
 
@@ -39,9 +36,7 @@ class ServiceTests:
         super().setUp()
         edit(self.get_path("ledger"), "FEE = 1", "FEE = 2")
         shutil.copytree(f"{ROOT}/api/python", self.folder / "api/python")
-        self.old_folder = self.copy_programs()
-        archive = subprocess.check_output(["git", "-C", ROOT, "archive", os.environ["PREVIOUS_COMMIT"], "api/python", "api/javascript"])
-        subprocess.run(["tar", "-x", "-C", self.old_folder], input=archive, check=True)
+        self.old_folder = extract_libraries(self.copy_programs())
         package = self.old_folder / "node_modules/raftd-client"
         shutil.rmtree(package)
         (self.old_folder / "api/javascript").rename(package)
@@ -73,8 +68,7 @@ class ServiceTests:
         for batch in "snapshot", "log":
             commit(node, {"op": "put", "values": {f"kept/{batch}/{key}": value for key, value in VALUES.items()}})
             commit(node, {"op": "put", "values": {f"lease/{batch}": 1}, "seconds": 86400})
-            if level(node)[0] >= TIMERS_LEVEL:
-                commit(node, defer_transfer(batch, HOUR))
+            commit(node, defer_transfer(batch, HOUR))
             session = node.ask("POST", "/v1/sessions").json()["session"]
             self.batches[batch] = session, self.send_commands(node, batch, session)
             commit(node, {"op": "put", "values": {f"brief/{batch}": 1}, "seconds": 3})
@@ -110,15 +104,15 @@ class ServiceTests:
             self.assertEqual(node.stop(), 0)
 
     def test_the_same_program_keeps_its_hash(self) -> None:
-        """The doctor would otherwise report different code during an upgrade. The oldest library has no hash."""
+        """The doctor would otherwise report different code during an upgrade."""
         shutil.copy(self.old_folder / self.get_path("ledger").name, self.folder)
         cluster = self.start_release(1)
         [node] = cluster.nodes
-        old = node.status().get("sources")
+        old = node.status()["sources"]
         self.assertEqual(node.stop(), 0)
         self.install(node, RAFTD, self.folder)
         cluster.start()
-        self.assertIn(old, (None, node.status()["sources"]))
+        self.assertEqual(node.status()["sources"], old)
 
     def test_a_backup_restores_whole(self) -> None:
         [old] = self.start_release(1).nodes
@@ -142,7 +136,7 @@ class ServiceTests:
         """Makes a node the leader. It must expire a key that its predecessor has written, and prepare commands for all nodes."""
         key = f"brief/{node.number}"
         commit(cluster.leader(), {"op": "put", "values": {key: 1}, "seconds": 1})
-        self.transfer_leadership(node)
+        transfer_leadership(node)
         clients.wait_for_outcomes()
         for other in cluster.nodes:
             wait_for(lambda other=other: other.query({"op": "dump", "prefix": key}).json()["result"] == {}, "the key expires")
@@ -187,8 +181,6 @@ class ServiceTests:
     def test_timers_wait_across_an_upgrade_and_back(self) -> None:
         cluster = self.start_release(3)
         leader = cluster.leader()
-        if level(leader)[0] < TIMERS_LEVEL:
-            self.skipTest("the earlier version has no timers")
         self.open_accounts(leader)
         commit(leader, defer_transfer("both ways", 3 * HOUR))
         commit(leader, defer_transfer("never", 5 * HOUR))
@@ -202,66 +194,6 @@ class ServiceTests:
         self.defer_around_snapshot(cluster, "new")
         self.restart_later(cluster, PREVIOUS, self.old_folder, 4 * HOUR)
         self.check_timers(cluster, {"never": waiting["never"]}, fees | {"new snapshot": 1, "new log": 1, "both ways": 1})
-
-    def start_release_without_timers(self, count: int) -> Cluster:
-        cluster = self.start_release(count)
-        if level(cluster.leader())[0] >= TIMERS_LEVEL:
-            self.skipTest("the earlier version has timers")
-        return cluster
-
-    def transfer_leadership(self, node: Node) -> None:
-        wait_for(lambda: node.ask("POST", "/v1/leader/transfer", f'{{"to":{node.number}}}').status == 200, f"node {node.number} leads")
-
-    def restart_as_leader(self, cluster: Cluster, node: Node, program: str) -> None:
-        """Restarts a node with this version's library."""
-        self.assertEqual(node.stop(), 0)
-        self.install(node, program, self.folder).start()
-        cluster.wait_ready()
-        self.transfer_leadership(node)
-
-    def check_timer_runs_once(self, cluster: Cluster, name: str) -> None:
-        """A later timer under another leader shows that the first one does not run again."""
-        def list_transfers(node: Node) -> list[str]:
-            return sorted(receipt["name"] for receipt in self.dump(node, "receipt/").values())
-        wait_for(lambda: list_transfers(cluster.leader()), "the timer runs")
-        successor = cluster.followers()[0]
-        self.transfer_leadership(successor)
-        commit(successor, defer_transfer("later"))
-        for node in cluster.nodes:
-            wait_for(lambda node=node: "later" in list_transfers(node), "the later timer runs")
-            self.assertEqual((list_transfers(node), self.dump(node, "timer/")), (sorted([name, "later"]), {}))
-
-    def test_timers_begin_when_the_upgrade_is_finished(self) -> None:
-        cluster = self.start_release_without_timers(3)
-        first, second, third = cluster.nodes
-        self.open_accounts(first)
-        for node, program, cause in ((third, PREVIOUS, "this node is older"), (first, RAFTD, "level 7"), (second, RAFTD, "level 7")):
-            self.restart_as_leader(cluster, node, program)
-            self.assertRegex(self.get_refusal(node.propose(defer_transfer("early"))), f"{cause}.*raftctl upgrade")
-        self.assertIn("node 3 runs an older raftd", ctl("upgrade", endpoints=url(second), code=FAILED)[1])
-
-        self.restart_as_leader(cluster, third, RAFTD)
-        self.assertRegex(self.get_refusal(third.propose(defer_transfer("early"))), "level 7.*raftctl upgrade")
-        self.assertIn("upgrade adds timers", ctl("status", endpoints=url(third))[0])
-        ctl("upgrade", endpoints=url(third))
-        commit(first, defer_transfer("first"))
-        self.check_timer_runs_once(cluster, "first")
-
-    def test_a_restored_timer_runs_once_and_the_release_rejects_its_backup(self) -> None:
-        source = self.start_release_without_timers(1)
-        [node] = source.nodes
-        self.restart_as_leader(source, node, RAFTD)
-        ctl("upgrade", endpoints=url(node))
-        self.open_accounts(node)
-        backup = self.folder / "waiting.snapshot"  # A replay has the waiting timer, however slow this test is.
-        self.assertEqual(run_replay(node, "--until", commit(node, defer_transfer("first")), "--output", backup).returncode, 0)
-
-        [old] = restoring(self.make_cluster(1), 1, str(backup)).nodes
-        self.assertEqual(self.install(old, PREVIOUS, self.old_folder).start().wait_exit(), 1)
-        self.assertRegex(old.log(), NEWER_FORMAT)
-        cluster = restoring(self.make_cluster(3, program="ledger"), 1, str(backup)).start()
-        all_vote(cluster)
-        self.check_timer_runs_once(cluster, "first")
 
 
 class PythonTest(ServiceTests, LedgerTest):

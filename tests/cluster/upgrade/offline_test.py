@@ -1,19 +1,16 @@
-"""`raftd replay` and `raftctl export` read the data directory and the backups of a running node of the release PREVIOUS_RAFTD."""
+"""`raftd replay` and `raftctl export` read the data directory and the backups of a running node of the previous release."""
 
-import os
 import unittest
 
 from harness import ClusterTest
 from raftctl import ctl, url
 from replays import commit, list_commands, replay_state, save_backup
+from versions import PREVIOUS
 
 
-class OlderLogTest(ClusterTest):
+class OfflineTest(ClusterTest):
     def test_replay_gives_the_results_and_the_state_of_the_release(self) -> None:
-        cluster = self.cluster(1)
-        node = cluster.nodes[0]
-        node.program = os.environ["PREVIOUS_RAFTD"]
-        cluster.start()
+        node = self.cluster(1, program=PREVIOUS).start().nodes[0]
         backups = []
         for number in range(3):
             response = node.propose({"op": "put", "key": "a", "value": number}, headers={"Idempotency-Key": f"key-{number}"}).json()

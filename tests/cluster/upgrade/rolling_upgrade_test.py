@@ -1,0 +1,210 @@
+"""A cluster of the previous release is upgraded under load, one node at a time. No write fails, and every node has the exact counts."""
+
+import json
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from counters import Load
+from harness import RAFTD, ROOT, Answer, ClusterTest, Node, etcd_flags, format_flags, free_ports, wait_for
+from nodes import PORTS, Build, Site, get_level, unpack, wait_until_equal
+from versions import PREVIOUS, extract_libraries, has_newest_level, transfer_leadership
+
+CURRENT = Build(Path(RAFTD), Path(ROOT))
+SMALL_LOG = ["--snapshot-entries", "50"]
+
+
+def get_url(node: Node) -> str:
+    return f"http://{node.host}:{node.port}"
+
+
+def find_leader(nodes: list[Node]) -> Node:
+    return wait_for(lambda: next((node for node in nodes if node.process and node.status()["role"] == "leader"), None), "a node leads")
+
+
+class UpgradeTest(ClusterTest):
+    """`previous` has the programs and libraries of the previous release. A test sets `nodes`, and may start `load` on them."""
+
+    machine: str
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="raftd-test-")))
+        self.previous = Build(Path(PREVIOUS), extract_libraries(self.folder))
+
+    def install(self, node: Node, build: Build) -> Node:
+        node.program = str(build.raftd)
+        node.environment.update(build.get_environment())
+        node.arguments[node.arguments.index("--machine") + 1] = build.format_machine(self.machine)
+        return node
+
+    def start_load(self) -> None:
+        self.load = Load(self.nodes, self.machine)
+        self.addCleanup(self.load.stop)
+        self.load.wait_for_writes()
+
+    def replace(self, node: Node, build: Build) -> None:
+        """Restarts a node under load. It needs the leader's snapshot to catch up."""
+        self.assertEqual(node.stop(), 0)
+        leader = find_leader(self.nodes)
+        known_index = leader.status()["last_index"]
+        self.load.wait_for(lambda: leader.status()["first_index"] > known_index + 1, "the leader compacts its log")
+        self.install(node, build).start().wait_ready()
+        self.load.wait_for_writes()
+
+    def replace_idle(self, node: Node) -> None:
+        self.assertEqual(node.stop(), 0)
+        self.install(node, CURRENT).start().wait_ready()
+
+    def lead(self, node: Node) -> None:
+        transfer_leadership(node)
+        self.load.wait_for_writes()
+
+    def check_counts(self) -> None:
+        self.load.stop()
+        wait_until_equal(self.nodes)
+        for node in self.nodes:
+            self.assertEqual(self.load.read_counts(node), self.load.counts, f"node {node.number}")
+            self.assertNotIn("differs from the majority", node.log())
+
+
+class NewestLevelTests:
+    """The previous release has founded the cluster."""
+
+    def start_release(self) -> None:
+        cluster = self.cluster(extra=["--machine", self.machine, *SMALL_LOG])
+        self.nodes = [self.install(node, self.previous) for node in cluster.nodes]
+        cluster.start()
+
+    def test_upgrade_and_back(self) -> None:
+        self.start_release()
+        self.start_load()
+        for build in CURRENT, self.previous:
+            for node in self.nodes:
+                self.replace(node, build)
+                self.lead(node)
+            self.nodes = self.nodes[::-1]  # The way back begins with the leader.
+        self.check_counts()
+
+    def test_upgrade_and_back_after_all_nodes_were_killed(self) -> None:
+        self.start_release()
+        self.start_load()
+        self.load.stop()
+        for build in CURRENT, self.previous, CURRENT:
+            for node in self.nodes:
+                node.kill()
+            for node in self.nodes:
+                self.install(node, build).start()
+            for node in self.nodes:
+                node.wait_ready()
+            self.load.start()
+            self.load.wait_for_writes()
+            self.check_counts()
+
+    def test_the_raise_that_a_follower_of_the_release_forwards_is_rejected(self) -> None:
+        self.start_release()
+        leader, follower, _ = self.nodes
+        self.replace_idle(leader)
+        self.start_load()
+        self.lead(leader)
+        problem = follower.ask("POST", "/v1/upgrade").json()
+        self.assertEqual((problem["code"], problem["outcome"]), ("level_too_low", "rejected"))
+        self.load.wait_for_writes()
+        self.check_counts()
+
+
+class OlderLevelTests:
+    """The cluster is older than the previous release, and its operator has never finished an upgrade."""
+
+    def start_unfinished(self) -> None:
+        """Starts the previous release on its stored data. Node 1 then leads."""
+        name = f"{self.machine}_unfinished"
+        site = self.enterContext(Site(self.folder / name, unpack("1.2.0", self.folder)[name]["host"], self.machine))
+        self.nodes = [site.start(self.previous, number, *SMALL_LOG, election_ms=1000) for number in PORTS]
+        for node in self.nodes:
+            node.wait_ready()
+        transfer_leadership(self.nodes[0])
+        wait_until_equal(self.nodes)
+        self.assertFalse(any(map(has_newest_level, self.nodes)))
+
+    def wait_for_newest_level(self) -> None:
+        wait_for(lambda: all(map(has_newest_level, self.nodes)), "all nodes have the newest level")
+
+    def test_the_level_rises_once_this_version_leads(self) -> None:
+        self.start_unfinished()
+        first, second, third = self.nodes
+        self.replace_idle(second)
+        self.start_load()  # With hashmap, the leader raises the level as far as these commands need.
+        self.replace(third, CURRENT)
+        self.replace(second, self.previous)
+        self.assertEqual({get_level(node) for node in self.nodes}, {get_level(first)})
+        self.assertFalse(has_newest_level(third))
+
+        self.lead(third)
+        self.wait_for_newest_level()
+        self.lead(first)
+        for node in first, second:
+            self.replace(node, CURRENT)
+        self.check_counts()
+
+
+class HashmapTest(NewestLevelTests, OlderLevelTests, UpgradeTest):
+    machine = "hashmap"
+
+    def test_upgrade_waits_for_the_level(self) -> None:
+        self.start_unfinished()
+        first, second, _ = self.nodes
+        self.replace_idle(second)
+        level = get_level(first)
+        with ThreadPoolExecutor(1) as pool:
+            waiting = pool.submit(second.ask, "POST", "/v1/upgrade?timeout=30s", timeout=40)
+            problem = second.ask("POST", "/v1/upgrade?timeout=1s").json()
+            self.assertEqual((problem["status"], problem["code"]), (409, "level_too_low"))
+            self.assertEqual((get_level(first), waiting.done()), (level, False))
+            transfer_leadership(second)
+            self.assertEqual(waiting.result().json()["level"], second.status()["level"]["known"])
+        self.wait_for_newest_level()
+
+    def test_a_leader_of_the_release_raises_the_level_for_a_forwarded_command(self) -> None:
+        self.start_unfinished()
+        first, second, _ = self.nodes
+        self.replace_idle(second)
+        level = get_level(first)
+        self.assertEqual(second.propose({"op": "add", "key": "new", "by": 1}).json().get("result"), {"value": 1})
+        self.assertGreater(get_level(second), level)
+
+
+class EtcdTest(NewestLevelTests, OlderLevelTests, UpgradeTest):
+    machine = "etcd"
+
+    def test_names_and_unstarted_members_wait_for_the_level(self) -> None:
+        self.start_unfinished()
+        first, named, _ = self.nodes
+        self.assertEqual(named.stop(), 0)
+        peer_url = get_url(named)
+        named.port, unused_port = free_ports(2)
+        named.program, named.arguments = RAFTD, ["etcd", *format_flags(etcd_flags("two", named.directory, get_url(named), peer_url))]
+        named.start().wait_ready()
+
+        def add_member() -> Answer:
+            return named.ask("POST", "/v3/cluster/member/add", json.dumps({"peerURLs": [f"http://{named.host}:{unused_port}"]}))
+
+        self.assertIn("level", add_member().json()["message"])
+        self.assertEqual(named.ask("PUT", "/v1/kv/a", "1").status, 200)
+        self.assertNotIn(b"two", first.ask("GET", "/v1/members").body)
+        transfer_leadership(named)
+        wait_for(lambda: b'"name":"two"' in first.ask("GET", "/v1/members").body, "the configuration has the name")
+        wait_for(lambda: add_member().status == 200, "the member is added")
+
+
+class SqliteTest(NewestLevelTests, OlderLevelTests, UpgradeTest):
+    machine = "sqlite"
+
+
+class ServiceTest(NewestLevelTests, OlderLevelTests, UpgradeTest):
+    machine = "service"
+
+
+if __name__ == "__main__":
+    unittest.main()
