@@ -7,7 +7,7 @@
 #define RAFTD_PEER_RELEASES_H
 
 #include "server/common/problem.h"
-#include "server/raft/raft.h"
+#include "server/members/members.h"
 
 /* Zero-initialize to begin. */
 struct peer_releases {

@@ -581,8 +581,8 @@ static bool on_members(void *context, const struct members_member *source, const
         memcpy(search->url, member->url, sizeof search->url);
     }
     memcpy(search->source_url, source->url, sizeof search->source_url);
-    if (is_awaited) {
-        return true;
+    if (is_awaited || (search->may_be_awaited && search->place == RULES_PLACE_NONE)) {
+        return is_awaited; /* Another node may be the one that awaits this member. */
     }
     return response->probe.members_committed &&
            (search->place == RULES_PLACE_OWN || response->probe.leader == response->from);
