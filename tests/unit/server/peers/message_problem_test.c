@@ -187,11 +187,9 @@ END_TEST
 #define INVALID "{\"code\":\"invalid_command\",\"detail\":"
 #define DENIAL  "\"the token is limited to prefixes, and may not write all keys of lease 7\""
 
-START_TEST(only_the_text_of_an_older_node_decides_the_cause) {
-    ck_assert(read_good(INVALID DENIAL "}", 422).cause.by_prefix);
-    ck_assert(!read_good(INVALID DENIAL ",\"limit\":0}", 422).cause.by_prefix);
-    ck_assert_int_eq(read_good(INVALID "\"string or blob too big\"}", 422).cause.limit, LIMIT_SQLITE);
-    ck_assert_int_eq(read_good(INVALID "\"string or blob too big\",\"limit\":0}", 422).cause.limit, LIMIT_NONE);
+START_TEST(the_text_does_not_decide_the_cause) {
+    ck_assert(!read_good(INVALID DENIAL "}", 422).cause.by_prefix);
+    ck_assert_int_eq(read_good(INVALID "\"string or blob too big\"}", 422).cause.limit, LIMIT_NONE);
     ck_assert_int_eq(read_good(INVALID "\"of a newer node\",\"limit\":1000}", 422).cause.limit, LIMIT_NONE);
 }
 END_TEST
@@ -218,7 +216,7 @@ START_TEST(causes_reach_other_nodes_but_not_clients) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, only_the_text_of_an_older_node_decides_the_cause);
+    tcase_add_test(tcase, the_text_does_not_decide_the_cause);
     tcase_add_test(tcase, causes_reach_other_nodes_but_not_clients);
     tcase_add_test(tcase, a_problem_is_written_as_the_contract_says);
     tcase_add_test(tcase, every_problem_that_was_written_is_read);

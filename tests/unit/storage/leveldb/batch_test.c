@@ -65,7 +65,7 @@ START_TEST(a_truncation_deletes_what_is_not_replaced) {
     struct storage_state after = ending_with(4);
     const struct storage_write write = {.truncate_from = 3, .entries = entries, .entry_count = 2};
     batch_fill(batch, &write, &(struct storage_state){.last.index = 6}, &after, (struct record_newest_write){.number = 2});
-    expect(batch, "-e3 -e4 -e5 -e6 e3= e4= w= ");
+    expect(batch, "-e3 -e4 -e5 -e6 e4= w= ");
     batch_destroy(batch);
 }
 END_TEST
@@ -163,9 +163,11 @@ static void add_version(void *context, const char *key, size_t key_size, const c
 START_TEST(only_an_entry_that_can_be_packed_gets_the_packed_version) {
     struct batch *batch = batch_create();
     char versions[20] = "";
-    fill_with_commands(batch, (struct storage_write){.sequential = true}, PACKING_RUN_MIN, PACKING_RUN_MIN + 1);
+    fill_with_commands(batch, (struct storage_write){.sequential = true}, PACKING_RUN_MIN, 1 << 16); /* Too long to share. */
     leveldb_writebatch_iterate(batch->batch, versions, add_version, add_deletion);
-    ck_assert_str_eq(versions, "2 5 ");
+    fill_with_commands(batch, (struct storage_write){.sequential = true}, PACKING_RUN_MIN + 1, 1 << 16);
+    leveldb_writebatch_iterate(batch->batch, versions, add_version, add_deletion);
+    ck_assert_str_eq(versions, "2 5 5 5 ");
     batch_destroy(batch);
 }
 END_TEST

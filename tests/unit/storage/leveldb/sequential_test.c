@@ -276,7 +276,7 @@ START_TEST(damage_is_detected) {
     expect_damage(record_sequential_key(5), NULL, "the store ends with write 5 (entry 4, term 1) but write 6");
     expect_damage(record_sequential_key(4), NULL, "entry 4 is missing");
     expect_damage(record_sequential_key(3), NULL, "entry 3 is missing");
-    expect_damage(record_entry_key(2), NULL, "entry 2 is missing");
+    expect_damage(record_entry_key(2), NULL, "entry 1 is missing"); /* The two share a record. */
     expect_damage(record_sequential_key(5), "rubbish", "entry 5 fails its checksum");
     expect_damage(record_sequential_key(4), "rubbish", "entry 4 fails its checksum");
     expect_damage(record_entry_key(3), "rubbish", "the log goes on with entry 3");

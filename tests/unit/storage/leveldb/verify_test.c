@@ -17,8 +17,9 @@ static struct scene scene_create(void) {
     struct storage *storage = fixture_open(&scene.fixture);
     struct storage_message message;
     char path[FIXTURE_PATH];
-    fixture_append(storage, 1, 2, 10);
-    fixture_append(storage, 2, 2, 10);
+    for (raft_index index = 1; index <= 4; index++) { /* Entries of one write would share a record. */
+        fixture_append(storage, (index + 1) / 2, 1, 10);
+    }
     storage_close(storage);
     fixture_path(path, &scene.fixture, "log.db");
     ck_assert_int_eq(database_open(path, false, 1, &scene.database, &message), STORAGE_OK);
@@ -78,7 +79,7 @@ START_TEST(an_untouched_store_is_whole) {
     ck_assert_uint_eq(state.last.index, 4);
     ck_assert_uint_eq(state.last.term, 2);
     ck_assert_uint_eq(state.hard_state.term, 2);
-    ck_assert_uint_eq(newest.number, 3);
+    ck_assert_uint_eq(newest.number, 5);
     database_close(scene.database);
     fixture_destroy(&scene.fixture);
 }

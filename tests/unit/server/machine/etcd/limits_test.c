@@ -88,33 +88,6 @@ START_TEST(compaction_for_the_quota_drops_just_enough) {
 }
 END_TEST
 
-/* Applies the compaction that keeps the least history, if there is one. Returns the compacted revision. */
-static int64_t compact_for_quota(struct driver *etcd) {
-    struct json_writer command = {0};
-    if (machine_write_compaction(etcd->machine, etcd->state, 0, &command)) {
-        json_write_bytes(&command, "", 1);
-        driver_apply(etcd, command.data);
-    }
-    json_writer_discard(&command);
-    return ((const struct store *)etcd->state)->compacted;
-}
-
-START_TEST(compaction_for_the_quota_avoids_a_revision_with_deletions_below_level_3) {
-    static const char put_and_delete[] =
-        TXN("\"success\":[{\"request_put\":{" KEY("YQ==") "}}," OP_DELETE(KEY("YQ==") ",\"range_end\":\"AA==\"") "]");
-    struct driver etcd = etcd_driver_at((uint32_t)_i);
-    bool avoids = _i < MACHINE_LEVEL_EVENTS;
-    put_keys(etcd.state, 1);
-    driver_apply(&etcd, put_and_delete);
-    ck_assert_int_eq(compact_for_quota(&etcd), avoids ? -1 : 3);
-    driver_apply(&etcd, DELETE(KEY("AAAAAA==")));
-    ck_assert_int_eq(compact_for_quota(&etcd), avoids ? -1 : 4);
-    put_keys(etcd.state, 1);
-    ck_assert_int_eq(compact_for_quota(&etcd), 5);
-    driver_destroy(&etcd);
-}
-END_TEST
-
 /* -- Operations in a txn -- */
 
 /* Returns a txn with `count` operations. The caller frees it. */
@@ -360,8 +333,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, watch_finds_its_keys_in_a_large_deletion_and_skips_the_others);
     tcase_add_test(tcase, only_puts_and_grants_grow_the_state_and_by_no_more_than_estimated);
     tcase_add_test(tcase, compaction_for_the_quota_drops_just_enough);
-    tcase_add_loop_test(tcase, compaction_for_the_quota_avoids_a_revision_with_deletions_below_level_3, 0,
-                        MACHINE_LEVEL_EVENTS + 1);
     tcase_add_loop_test(tcase, apply_allows_128_operations_below_level_3_and_the_option_counts_only_before_the_log, 2, 4);
     tcase_add_loop_test(tcase, long_key_is_rejected_only_in_a_put_or_in_a_command_below_level_3, 2, 4);
     tcase_add_test(tcase, put_conflicts_with_exactly_the_deletions_that_contain_its_key);

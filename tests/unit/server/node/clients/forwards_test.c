@@ -64,11 +64,11 @@ static struct cluster_fate first_forward_is_late(void *context, size_t from, siz
     return fate;
 }
 
-/* It is sent to the leader that was, to where a blank disk takes the leader's place until it arrives. The cluster has level
- * 0, at which the follower must wait for the response, because its log does not prove that the command is lost. */
+/* It is sent to the leader that was, to where a blank disk takes the leader's place until it arrives. The follower's log
+ * proves earlier that the command is lost. */
 START_TEST(what_reaches_the_leaders_next_incarnation_goes_to_the_next_leader) {
     struct cluster *cluster = cluster_create(3, 1);
-    size_t leader = cluster_form_old(cluster);
+    size_t leader = cluster_form(cluster);
     struct setting now = {cluster, leader, cluster_other(cluster, leader)};
     bool late = false;
     now.cluster->fate = first_forward_is_late;
@@ -84,8 +84,8 @@ START_TEST(what_reaches_the_leaders_next_incarnation_goes_to_the_next_leader) {
     const struct members_history *roster = &cluster_node(now.cluster, now.follower)->members_history;
     ck_assert_str_eq(members_history_find(roster, now.leader + 1)->incarnation,
                      now.cluster->members[now.leader].incarnation);
-    ck_assert_uint_eq(client->answers, 0);
-    assert_result(client_await(client), "{}");
+    assert_result(client, "{}");
+    cluster_run(now.cluster, LATE_MS);
     ck_assert_uint_eq(commands_in_log(now.cluster, now.follower), 1);
     cluster_destroy(now.cluster);
 }
