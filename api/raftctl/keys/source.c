@@ -8,11 +8,6 @@
 
 #define NO_DECODER ((iconv_t)-1) /* NOLINT(performance-no-int-to-ptr): iconv_open returns this on an error. */
 
-bool source_knows_encoding(const char *encoding) {
-    iconv_t decoder = iconv_open("UTF-8", encoding);
-    return decoder != NO_DECODER && iconv_close(decoder) == 0;
-}
-
 void source_open(struct source *source, FILE *file, const char *encoding, size_t entry_max) {
     *source = (struct source){
         .file = file, .chunk_bytes = SOURCE_CHUNK_BYTES, .entry_max = entry_max, .line = 1, .encoding = encoding};

@@ -34,9 +34,6 @@ struct source {
     char error[SOURCE_ERROR_SIZE]; /* The first error, or "". */
 };
 
-/* Returns true if iconv knows an encoding of that name. */
-bool source_knows_encoding(const char *encoding);
-
 /* Opens a file in `encoding`, or in UTF-8 if that is NULL. */
 void source_open(struct source *source, FILE *file, const char *encoding, size_t entry_max);
 void source_close(struct source *source);
