@@ -107,10 +107,15 @@ def drop_statement(node: Cursor, source: bytes) -> Iterator[Mutation]:
         yield wrap(node, f"statement: {text} is dropped", "if (!mutant_is_active({}, 1)) ", "")
 
 
+def has_constant_initializer(variable: Cursor, source: bytes) -> bool:
+    specifiers = source[variable.extent.start.offset:variable.location.offset].split()
+    return variable.storage_class == StorageClass.STATIC or b"constexpr" in specifiers
+
+
 def list_run_time_children(node: Cursor, source: bytes) -> list[Cursor]:
     """Returns the node's children, without those that must stay constant."""
     children = list(node.get_children())
-    if node.kind in CONSTANTS or (node.kind == CursorKind.VAR_DECL and node.storage_class == StorageClass.STATIC):
+    if node.kind in CONSTANTS or (node.kind == CursorKind.VAR_DECL and has_constant_initializer(node, source)):
         return []
     if node.kind in (CursorKind.VAR_DECL, CursorKind.PARM_DECL, CursorKind.COMPOUND_LITERAL_EXPR) and node.type.kind == TypeKind.CONSTANTARRAY:
         return [child for child in children if child.kind == CursorKind.INIT_LIST_EXPR]

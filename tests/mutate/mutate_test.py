@@ -57,9 +57,9 @@ CONSTANTS = """struct bits { unsigned low : 2; };
 typedef char bytes __attribute__((vector_size(16)));
 bytes shift(bytes x) { return (x > 3) + 2; }
 int pick(struct bits bits, int x) {
-    enum { COUNT = 1 + 2 };
+    enum { COUNT = 1 + 2 }; constexpr int LAST = COUNT - 1;
     _Static_assert(COUNT > 1, "");
-    const int table[COUNT + 1] = {[COUNT - 1] = 4};
+    const int table[COUNT + 1] = {[LAST + 0] = 4};
     switch (x) {
     case COUNT - 2:
         return bits.low < 2;

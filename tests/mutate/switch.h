@@ -3,7 +3,7 @@
  * MUTANT is the number of the active mutant. MUTANT_REACHED names a file with one byte for each mutant, which is set when
  * the mutant could make a difference. */
 
-/* These passes of gcc 12 take a variable for undefined despite -ftrivial-auto-var-init, and so undo a dropped assignment.
+/* These passes of GCC take a variable for undefined despite -ftrivial-auto-var-init, and so undo a dropped assignment.
  */
 #pragma GCC optimize("no-tree-fre", "no-tree-pre")
 
