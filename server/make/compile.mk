@@ -39,6 +39,10 @@ IS_SUPPORTED := $(shell [ '$(firstword $(subst ., ,$(COMPILER_VERSION)))' -ge $(
 
 STANDARD := -std=c23
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion
+ifneq ($(findstring clang,$(CC)),)
+# MIN and MAX use __COUNTER__, and enumerations name plain numbers.
+WARNINGS += -Wno-c2y-extensions -Wno-enum-float-conversion
+endif
 ifneq ($(WERROR),)
 WARNINGS += -Werror
 endif
