@@ -35,7 +35,8 @@ Promise.all([import("./data/json.js"), import("./data/diff.js")]).then(([json, d
 # Returns [format, [key, value, TTL], ...] for each file, or its error. A file is its base64 and the name of an encoding.
 READ_FILES = """
 const [files, done] = arguments;
-Promise.all([import("./data/formats.js"), import("./data/json.js")]).then(([{ decodeFile, readItems }, { locate }]) => done(files.map(([file, encoding]) => {
+const modules = Promise.all([import("./data/formats.js"), import("./data/json.js")]);
+modules.then(([{ decodeFile, readItems }, { locate }]) => done(files.map(([file, encoding]) => {
     const about = { warnings: new Set() };
     let text;
     try {
