@@ -18,6 +18,8 @@ def serve(*responses):
             self.end_headers()
             self.wfile.write(body)
 
+        do_POST = do_GET
+
         def log_message(self, *arguments):
             pass
 

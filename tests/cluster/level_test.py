@@ -5,8 +5,9 @@ import os
 import pathlib
 import unittest
 
+import canned_node
 from harness import LIBRARIES, Answer, ClusterTest, Node, wait_for
-from raftctl import ctl, url
+from raftctl import FAILED, ctl, url
 from sample_machines import Sqlite
 
 STEP = "stop all nodes, and start them with"
@@ -82,6 +83,13 @@ class OlderPeerTest(ClusterTest):
             with self.subTest(version):
                 self.assertEqual(self.request_vote(node, 5, version).status, 200)
         self.assertNotIn(STEP, node.log())
+
+    def test_raftctl_upgrade_fails_if_the_node_reports_a_lower_level(self) -> None:
+        """An older node reports success for the newest level that it supports itself."""
+        with canned_node.serve(*[(200, b'{"level":6}')] * 2) as address:  # raftctl may first look for the leader.
+            output, error = ctl("upgrade", endpoints=f"http://{address}", code=FAILED)
+        self.assertEqual(output, "")
+        self.assertRegex(error, f"level_too_low: .*{address} runs an older raftd")
 
 
 class OtherSqliteTest(ClusterTest):
