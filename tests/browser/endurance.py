@@ -26,6 +26,7 @@ window.fetch = (path, how) => {
     return real_fetch(path, how);
 };
 const say = (name, value) => out.enqueue(bytes.encode(`event: ${name}\\ndata: ${JSON.stringify(value)}\\n\\n`));
+const emptyPast = { downtimes: [], samples: { age_ms: [] }, hour: { age_ms: [] }, day: { age_ms: [] } };
 window.pump = async (picture, updates, step) => {
     for (let more = 0; more < updates; more += 1) {
         at += 1; past += step;
@@ -34,10 +35,11 @@ window.pump = async (picture, updates, step) => {
             node.reachable = node.id !== 3 || at % 40 < 30;
             Object.assign(node.status, { term, last_term: term, commit_index: commit, applied_index: commit, last_index: commit + 1,
                 first_index: commit - 3000, log_terms: [{ from: commit - 3000, term: term - 1 }, { from: commit - 20, term }],
-                uptime_seconds: at });
+                uptime_seconds: at, clock: { elapsed_us: 1000 * performance.now(), wall_ms: Date.now() },
+                sample: { age_ms: 0, commit_index: commit, waiting: 3, storage_bytes: 1000, latency_p99_ms: 3, disk_write_p99_ms: 2 } });
         }
         say('cluster', { ...picture, term, nodes: picture.nodes.map((node) => (node.reachable ? node : { ...node, status: null })) });
-        if (at % 10 === 0) say('events', { id: 1, late_ms: 3, told: { id: 1, events: Array.from({ length: 60 }, (_, one) =>
+        if (at % 10 === 0) say('events', { id: 1, late_ms: 3, told: { id: 1, ...emptyPast, events: Array.from({ length: 60 }, (_, one) =>
             ({ age_ms: one * 50000, kind: one % 2 ? 'leader' : 'no_leader', term, subject: 1 })) } });
         const slider = document.getElementById('lanes-slider');
         while (slider.ariaValueMax !== String(commit + 1)) await new Promise(soon);

@@ -520,8 +520,8 @@ class DesignedStates(PageCase):
         told = self.browser.run_async(
             "const done = arguments[arguments.length - 1]; import(`${location.origin}/timeline.js`).then(({ TimeLine }) => {"
             " const line = new TimeLine(); const event = (age_ms, kind, term, subject) => ({ age_ms, kind, term, subject });"
-            " line.take({ id: 1, late_ms: 0, told: { events: [event(9000, 'follows', 2, 2), event(3000, 'follows', 3, 3)] } });"
-            " line.take({ id: 3, late_ms: 0, told: { events: [event(9001, 'follows', 2, 2), event(3100, 'leader', 3, 3),"
+            " line.take({ id: 1, late_ms: 0, told: { downtimes: [], events: [event(9000, 'follows', 2, 2), event(3000, 'follows', 3, 3)] } });"
+            " line.take({ id: 3, late_ms: 0, told: { downtimes: [], events: [event(9001, 'follows', 2, 2), event(3100, 'leader', 3, 3),"
             " event(2000, 'silent', 3, 2)] } });"
             " line.gather([1, 2, 3]); document.querySelector('#time svg:last-child').remove();"
             " done([1, 2, 3].map((id) => line.events.get(id).map(({ kind, term }) => `${kind} ${term}`))); })")
