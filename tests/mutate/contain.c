@@ -32,7 +32,11 @@ static _Noreturn void exec_command(char **command, rlim_t cpu_seconds, rlim_t me
     lower_limit(RLIMIT_DATA, megabytes << 20);
     setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     setpgid(0, 0); /* A command that signals its own group must not hit this process. */
-    dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+    const int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (input < 0 || dup2(input, STDIN_FILENO) < 0) {
+        perror("/dev/null");
+        _exit(1);
+    }
     execvp(command[0], command);
     perror(command[0]);
     _exit(1);
