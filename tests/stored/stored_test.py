@@ -39,12 +39,13 @@ class Fixture(LoggedTest):
         """Returns the lines of JSON that a command prints. It must succeed without a warning."""
         done = subprocess.run(list(map(str, command)), env=os.environ | BUILD.get_environment(), stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=REPLAY_DEADLINE, check=False)
-        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertNotRegex(done.stderr, "(?m)^raft(d|ctl): ")  # A `Machine` prints the exceptions of its handlers there, too.
         return [json.loads(line) for line in done.stdout.split("\n") if line.startswith("{")]
 
     def replay(self, number, *options):
-        machine = BUILD.format_machine(self.site.machine)
-        return self.run_program(RAFTD, "replay", "--data-dir", self.folder / f"data{number}", "--machine", machine, *options)
+        machine = [] if self.site.machine == "service" else ["--machine", BUILD.format_machine(self.site.machine)]
+        return self.run_program(RAFTD, "replay", "--data-dir", self.folder / f"data{number}", *machine, *options)
 
     def start_single(self, *options, **keywords):
         node = self.site.start(BUILD, 1, *options, size=1, **keywords)
