@@ -1,6 +1,7 @@
 #include "api/raftctl/keys/source.h"
 
 #include "server/base/memory.h"
+#include "server/json/utf8.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -51,9 +52,22 @@ static void append_byte(struct source *source, char byte) {
     source->is_verbatim = source->is_verbatim || (source->keeps_inner_cr && byte == '\n');
 }
 
-/* Appends UTF-8 to the window, up to the first zero byte. */
-static void append_text(struct source *source, const char *text, size_t size) {
+/* Returns the size of the decoded text before the first zero byte or number beyond Unicode, both of which iconv passes. */
+static size_t measure_text(const char *text, size_t size) {
     const size_t length = strnlen(text, size);
+    if (json_is_utf8((struct json_span){text, length})) {
+        return length;
+    }
+    size_t at = 0;
+    while (at < length && ((unsigned char)text[at] < 0xF4 || json_utf8_look(text + at, text + length).good == 4)) {
+        at++;
+    }
+    return at;
+}
+
+/* Appends UTF-8 to the window, as far as it is text. */
+static void append_text(struct source *source, const char *text, size_t size) {
+    const size_t length = measure_text(text, size);
     source->is_undecodable = length < size;
     source->data = memory_grow(source->data, &source->capacity, source->size + length, 1);
     if (!source->keeps_inner_cr && !source->is_after_cr && memchr(text, '\r', length) == nullptr) {

@@ -147,6 +147,8 @@ static const struct {
            "A\0=\0x\0"),
      "line 1: " NOT_UTF8},
     {nullptr, BYTES("A\0=\0x\0"), "line 1: " NOT_UTF8},
+    {nullptr, BYTES("#\xF4\x8F\xBF\xBF\n#\xF4\x90\x80\x80"), "line 2: " NOT_UTF8}, /* Beyond U+10FFFF. */
+    {nullptr, BYTES("#\xF8\x88\x80\x80\x80"), "line 1: " NOT_UTF8},
     {nullptr, BYTES("\0A\0=\0x"), "line 1: " NOT_UTF8},
     {nullptr, BYTES("#\0A\0"), "line 1: " NOT_UTF8},
     {nullptr, BYTES("{\0}\0"), "line 1: " NOT_UTF8},
