@@ -7,15 +7,17 @@
 #define RAFTD_PEER_RELEASES_H
 
 #include "server/common/problem.h"
-#include "server/members/members.h"
+#include "server/peers/message.h"
 
 /* Zero-initialize to begin. */
 struct peer_releases {
-    raft_node_id outdated[RAFT_MEMBERS_MAX]; /* The senders whose last User-Agent was too old. */
+    /* The incarnations whose last User-Agent was too old. An ID would not do: a stray node may have that of a member. */
+    char outdated[RAFT_MEMBERS_MAX][STORAGE_INCARNATION_SIZE + 1];
     size_t count;
 };
 
 /* Returns false with a problem if the sender must be rejected. `agent` is the request's User-Agent, or nullptr. */
-bool peer_releases_check(struct peer_releases *releases, raft_node_id from, const char *agent, struct problem *out_problem);
+bool peer_releases_check(struct peer_releases *releases, const struct message_address *address, const char *agent,
+                         struct problem *out_problem);
 
 #endif

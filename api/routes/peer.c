@@ -10,10 +10,10 @@ static void undo(struct request *request) {
     request->ticket = 0;
 }
 
-static bool check_release(struct request *request, raft_node_id from, struct problem *out_problem) {
+static bool check_release(struct request *request, const struct message_address *address, struct problem *out_problem) {
     struct api *api = request->api;
     size_t size;
-    if (peer_releases_check(&api->peer_releases, from, http_field(request, "User-Agent", &size), out_problem)) {
+    if (peer_releases_check(&api->peer_releases, address, http_field(request, "User-Agent", &size), out_problem)) {
         return true;
     }
     if (log_limit_allow(&api->release_log, out_problem->detail, api->now_ms)) {
@@ -24,7 +24,7 @@ static bool check_release(struct request *request, raft_node_id from, struct pro
 
 static void hand_over(struct request *request, const struct message_request *message, struct buffer *body) {
     struct problem problem;
-    if (!access_check_node(request, message, &problem) || !check_release(request, message->address.from, &problem)) {
+    if (!access_check_node(request, message, &problem) || !check_release(request, &message->address, &problem)) {
         answer_problem(request, &problem);
         return;
     }

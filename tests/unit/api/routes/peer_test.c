@@ -66,6 +66,11 @@ START_TEST(an_outdated_sender_stays_rejected_until_it_names_a_newer_release) {
     ck_assert_uint_eq(request_vote(harness, ""), 200);
     ck_assert_uint_eq(request_vote(harness, "User-Agent: raftd/0.4.0\r\n"), 403);
     ck_assert_uint_eq(request_vote(harness, ""), 403);
+    char other_disk[] = VOTE; /* The same ID, as if the outdated sender were a member's predecessor. */
+    strstr(other_disk, "0123456789abcdef")[0] = 'f';
+    struct reply reply = post(harness, "/raft/v1/request_vote", other_disk);
+    ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
     ck_assert_uint_eq(request_vote(harness, "User-Agent: raftd/" RAFTD_VERSION "\r\n"), 200);
     ck_assert_uint_eq(request_vote(harness, ""), 200);
     harness_end(harness);
