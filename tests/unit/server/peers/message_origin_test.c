@@ -59,13 +59,26 @@ START_TEST(plain_commands_cost_nothing) {
 }
 END_TEST
 
+START_TEST(request_of_the_previous_release_for_a_level_may_be_repeated) {
+    const struct message_propose propose = {
+        .term = 7, .sequence = 3, .timeout_ms = 5000, .count = 3, .commands = commands, .origins = origins};
+    char *good = propose_text(&propose);
+    char *text = changed(good, "origins", "[{\"at\":0,\"type\":\"cluster\"}]");
+    struct message_request read;
+    struct problem problem = {};
+    ck_assert(!message_request_read(MESSAGE_PROPOSE, value_of(text), nullptr, &read, &problem));
+    ck_assert_int_eq(problem.code, PROBLEM_NOT_READY);
+    free(text);
+    free(good);
+}
+END_TEST
+
 START_TEST(origins_that_make_no_sense_are_refused) {
     static const struct {
         const char *origins;
         const char *part;
     } rows[] = {
         {"7", "\"origins\" must be an array"},
-        {"[{\"at\":0,\"type\":\"cluster\"}]", "must be session"}, /* 1.2.0 asks for a level so. */
         {"[7]", "\"origins\" must hold objects only"},
         {"[{\"session\":1,\"seq\":1}]", "\"origins[0].at\" is missing"},
         {"[{\"at\":3,\"session\":1,\"seq\":1}]", "\"origins[0].at\" must be the position"},
@@ -126,6 +139,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, bounds_of_requests_must_cover_the_commands);
     tcase_add_test(tcase, origins_come_back_as_they_went_out);
     tcase_add_test(tcase, plain_commands_cost_nothing);
+    tcase_add_test(tcase, request_of_the_previous_release_for_a_level_may_be_repeated);
     tcase_add_test(tcase, origins_that_make_no_sense_are_refused);
 }
 
