@@ -240,7 +240,7 @@ static bool write_raftd_record(void *context, size_t index, char *out_value) {
     }
 }
 
-/* -- The bucket `raftd_configuration`. It is separate, because raftd 0.3.0 rejects an unknown record in `raftd`. -- */
+/* -- The bucket `raftd_configuration` -- */
 
 static void describe_configuration(void *context, size_t index, struct bolt_record *out_record) {
     const struct etcd_export *export = context;

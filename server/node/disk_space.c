@@ -132,10 +132,7 @@ static bool fits(const struct node *node, uint64_t room, uint64_t bytes) {
 
 /* Returns true for the entries that a new leader appends by itself, and for configurations. A full disk takes them. */
 static bool is_indispensable(const struct raft_entry *entry) {
-    struct cluster_entry known;
-    return entry->type == RAFT_NOOP || entry->type == RAFT_CONFIGURATION ||
-           (cluster_entry_is(entry) && cluster_entry_read((struct json_span){entry->data, entry->size}, &known) &&
-            known.kind == CLUSTER_ENTRY_LEVEL);
+    return entry->type == RAFT_NOOP || entry->type == RAFT_CONFIGURATION || cluster_entry_level(entry) != 0;
 }
 
 static bool has_command(const struct node *node, const struct raft_append_entries *append) {

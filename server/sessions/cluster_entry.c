@@ -65,3 +65,10 @@ bool cluster_entry_read(struct json_span text, struct cluster_entry *out_entry) 
     }
     return read_budget(text, out_entry);
 }
+
+uint32_t cluster_entry_level(const struct raft_entry *entry) {
+    struct cluster_entry known;
+    const bool is_known =
+        cluster_entry_is(entry) && cluster_entry_read((struct json_span){entry->data, entry->size}, &known);
+    return is_known && known.kind == CLUSTER_ENTRY_LEVEL ? known.level : 0;
+}

@@ -605,7 +605,7 @@ static void fill_answer(const struct sent *sent, uint8_t bits, struct message_an
         answer->probe.restored = (bits & 40) == 40;
         answer->probe.machine = "hashmap";
         answer->probe.level = answer->probe.backup_version = 0;
-        answer->probe.founding_level = bits % (CLUSTER_LEVEL_NEWEST + 2); /* The highest is an unknown level. */
+        answer->probe.founding_level = bits % (LEVEL_NEWEST + 2); /* The highest is an unknown level. */
         break;
     case MESSAGE_INSTALL_SNAPSHOT:
         answer->install.stored = yes ? sent->until : next();

@@ -22,11 +22,10 @@
  *     lease       id:8  ttl_s:8  ends_ms:8
  *     step        time_ms:8  revision:8
  *
- * A placeholder (history.h) is written as the deletion of its pair, which older versions can read. Those versions wrote it
- * as the creation of a missing key, which the reader accepts too.
+ * A placeholder (history.h) is written as the deletion of its pair. Versions before 0.3.0 wrote it as the creation of a
+ * missing key, which the reader accepts too.
  *
- * The version is the feature level, from 1 to STORE_LEVEL_MAX, so an older raftd can read the snapshots of its own level.
- */
+ * The version is the feature level, from 1 to STORE_LEVEL_MAX. */
 #ifndef RAFTD_MACHINE_ETCD_SNAPSHOT_H
 #define RAFTD_MACHINE_ETCD_SNAPSHOT_H
 

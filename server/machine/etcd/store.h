@@ -106,7 +106,7 @@ void store_attach_orphans(struct store *store);
 uint64_t store_revoke(struct store *store, int64_t lease);
 
 /* Drops the history before `revision`, which must be above `compacted` and not above the store's revision.
- * Below MACHINE_LEVEL_EVENTS the deletions in `revision` itself are dropped too, as on nodes of older versions. */
+ * Below MACHINE_LEVEL_EVENTS the deletions in `revision` itself are dropped too, so that old logs replay unchanged. */
 void store_compact(struct store *store, int64_t revision);
 /* Makes `cluster` the owner of the state. If another cluster owned it, that cluster may have reached higher revisions than
  * this copy. So the revision jumps by STORE_REVISION_JUMP, and no older revision can be read or watched. */

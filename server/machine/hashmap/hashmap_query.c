@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* -- "meta": a key's metadata. Below level 1 there is none, and the member is ignored, as on older nodes -- */
+/* -- "meta": a key's metadata. Below level 1 there is none, and the member is ignored -- */
 
 static enum machine_verdict read_meta(const struct hashmap_view *view, const struct operation *query, bool *out_meta,
                                       struct machine_output why) {

@@ -10,7 +10,7 @@
 #include <string.h>
 
 static const char format_name[] = "raftdmap";
-/* Every raftd reads version 1, which is written below level 1. Version 2 adds the cluster time, and each key's last change
+/* Version 1 is written below level 1. Version 2 adds the cluster time, and each key's last change
  * and expiry. Version 3 has the same layout, and records that the cluster has MACHINE_LEVEL_EVENTS. */
 enum { FORMAT_VERSION_PLAIN = 1, FORMAT_VERSION_RAISED = 2, FORMAT_VERSION_EXTENDED = 3 };
 enum { KEY_SIZE_WIDTH = 2, VALUE_SIZE_WIDTH = 8, NUMBER_WIDTH = 8 };

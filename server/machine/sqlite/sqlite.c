@@ -100,7 +100,7 @@ static enum machine_verdict answer(struct machine_output output, bool done, cons
                                    const struct text *why) {
     const struct text *text = done ? result : why;
     output.append(output.context, text->bytes, text->size);
-    if (text->is_limit) { /* raftd's guard takes this as a mark. A new verdict would change the results of older nodes. */
+    if (text->is_limit) { /* raftd's guard takes this as a mark. A new verdict would change the results of old logs. */
         output.append(output.context, output.context, 0);
     }
     free(result->bytes);

@@ -304,7 +304,10 @@ void lineage_record_entries(struct node *node, const struct raft_entry *entries,
         if (begins_missed_term(node, entries[i].id) && has_version(node) && !lacks_lineage(node)) {
             suspend(node, "it has missed a leader, whose version is unknown");
         }
-        if (entries[i].type == RAFT_COMMAND || (machine->expire != NULL && cluster_entry_is(&entries[i]))) {
+        /* A suspended leader appends a level, too. If that counted, its successor would seem to lack a command. */
+        const bool may_expire =
+            machine->expire != NULL && cluster_entry_is(&entries[i]) && cluster_entry_level(&entries[i]) == 0;
+        if (entries[i].type == RAFT_COMMAND || may_expire) {
             node->lineage->last_command = entries[i].id.index;
         }
     }

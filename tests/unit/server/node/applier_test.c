@@ -237,7 +237,7 @@ END_TEST
 /* Older versions hash without lanes, and would report that the states differ. */
 START_TEST(the_state_hash_uses_lanes_only_from_level_3_on) {
     struct cluster *cluster = cluster_create(1, 1);
-    cluster_set_levels_unknown(cluster, 0, CLUSTER_LEVEL_NEWEST - (uint32_t)_i);
+    cluster_set_levels_unknown(cluster, 0, LEVEL_NEWEST - (uint32_t)_i);
     cluster_form(cluster);
     fill(cluster, 0, 10);
     ck_assert_uint_eq(cluster_node(cluster, 0)->applier.level, (uint32_t)_i);

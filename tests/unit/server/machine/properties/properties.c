@@ -343,8 +343,8 @@ static void pass_time(struct run *run) {
 
 static void run_step(struct run *run, bool raises) {
     struct generator *generator = &run->generator;
-    if (raises && generator->level < CLUSTER_LEVEL_NEWEST && random_chance(generator, 2)) {
-        raise_level(run, generator->level + 1 + random_below(generator, CLUSTER_LEVEL_NEWEST - generator->level));
+    if (raises && generator->level < LEVEL_NEWEST && random_chance(generator, 2)) {
+        raise_level(run, generator->level + 1 + random_below(generator, LEVEL_NEWEST - generator->level));
     }
     if (run->machine->advance != NULL && generator->level >= MACHINE_LEVEL_TIME && random_chance(generator, 20)) {
         pass_time(run);
@@ -375,11 +375,11 @@ void check_properties(const struct subject *subject, unsigned seed) {
     update_snapshot(&run);
     finish_entry(&run);
     bool has_levels = run.machine->raise != NULL || run.machine->stamp != NULL;
-    uint32_t level = seed % (CLUSTER_LEVEL_NEWEST + 1);
+    uint32_t level = seed % (LEVEL_NEWEST + 1);
     if (has_levels && level > 0) {
         raise_level(&run, level);
     }
-    bool raises = has_levels && seed / (CLUSTER_LEVEL_NEWEST + 1) % 2 == 1;
+    bool raises = has_levels && seed / (LEVEL_NEWEST + 1) % 2 == 1;
     for (; generator->step < subject->steps && run.bytes < RUN_BYTES_MAX; generator->step++) {
         run_step(&run, raises);
     }

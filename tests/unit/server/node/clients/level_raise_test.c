@@ -328,18 +328,18 @@ START_TEST(level_is_restored_from_log_and_snapshot) {
     struct cluster *cluster = leases_cluster(3, 8);
     size_t leader = cluster_form_old(cluster);
     cluster_upgrade(cluster);
-    assert_level(cluster, CLUSTER_LEVEL_NEWEST);
+    assert_level(cluster, LEVEL_NEWEST);
     for (size_t i = 0; i < 3; i++) {
         cluster_restart_after_power_loss(cluster, i); /* It applies nothing while it reads its log. */
         ck_assert_uint_eq(cluster->members[i].node->applier.level, 0);
-        ck_assert_uint_eq(cluster_level_newest(cluster->members[i].node), CLUSTER_LEVEL_NEWEST);
+        ck_assert_uint_eq(cluster_level_newest(cluster->members[i].node), LEVEL_NEWEST);
     }
     leader = cluster_await_leader(cluster);
-    assert_level(cluster, CLUSTER_LEVEL_NEWEST);
+    assert_level(cluster, LEVEL_NEWEST);
     assert_problem(client_await(cluster_snapshot(cluster, leader)), PROBLEM_NONE, false);
     cluster_run(cluster, HEARTBEAT_MS);
     cluster_restart_after_power_loss(cluster, leader);
-    ck_assert_uint_eq(cluster->members[leader].node->applier.level, CLUSTER_LEVEL_NEWEST);
+    ck_assert_uint_eq(cluster->members[leader].node->applier.level, LEVEL_NEWEST);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -358,7 +358,7 @@ START_TEST(restored_state_gets_the_level_of_its_snapshot) {
         cluster->members[i].options.machine = &earlier;
     }
     cluster_form(cluster);
-    assert_level(cluster, CLUSTER_LEVEL_NEWEST);
+    assert_level(cluster, LEVEL_NEWEST);
     client_await(cluster_snapshot(cluster, 0));
     for (size_t i = 0; i < cluster->count; i++) {
         cluster->members[i].options.machine = machine_hashmap();

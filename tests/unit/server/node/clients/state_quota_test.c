@@ -269,7 +269,7 @@ START_TEST(inherited_state_grows_under_any_leader_after_the_upgrade) {
     fill(setting, 0, 9);
     cluster_upgrade(setting.cluster);
     cluster_run(setting.cluster, 2000);
-    ck_assert_uint_eq(cluster_node(setting.cluster, setting.leader)->applier.level, CLUSTER_LEVEL_NEWEST);
+    ck_assert_uint_eq(cluster_node(setting.cluster, setting.leader)->applier.level, LEVEL_NEWEST);
     size_t late = cluster_other(setting.cluster, setting.leader);
     cluster_kill(setting.cluster, late);
     for (int i = 0; i < 10; i++) { /* The snapshots pass the raise. */

@@ -66,17 +66,13 @@ static struct peer make_peer(const struct reported *reported) {
 }
 
 static struct rules_own blank_own(void) {
-    return (struct rules_own){.id = 1,
-                              .incarnation = "a",
-                              .machine = "hashmap",
-                              .list = own_list(),
-                              .level = CLUSTER_LEVEL_NEWEST,
-                              .cluster_id = ""};
+    return (struct rules_own){
+        .id = 1, .incarnation = "a", .machine = "hashmap", .list = own_list(), .level = LEVEL_NEWEST, .cluster_id = ""};
 }
 
 /* -- Classifying node 2 of the list -- */
 
-enum { UNKNOWN_LEVEL = CLUSTER_LEVEL_NEWEST + 1 };
+enum { UNKNOWN_LEVEL = LEVEL_NEWEST + 1 };
 enum started { PLAIN, REPLACE, DISCOVER, NAMED, TAKEN_IN, RESERVED };
 
 #define BLANK(...)                                                                                                         \

@@ -42,7 +42,7 @@ END_TEST
 
 START_TEST(budget_begins_with_the_upgrade) {
     struct cluster *cluster = cluster_create(1, 2);
-    cluster_set_levels_unknown(cluster, 0, CLUSTER_LEVEL_NEWEST - CLUSTER_LEVEL_BUDGET + 1);
+    cluster_set_levels_unknown(cluster, 0, LEVEL_NEWEST - CLUSTER_LEVEL_BUDGET + 1);
     cluster_form(cluster);
     resize_member(cluster, 0, SMALL_BYTES);
     assert_budget(cluster, 0);

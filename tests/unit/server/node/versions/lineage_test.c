@@ -3,6 +3,7 @@
 #include "tests/support/check_main.h"
 #include "tests/support/short_form.h"
 
+#include "server/node/clients/cluster_time.h"
 #include "server/node/snapshots/snapshot_receipt.h"
 #include "server/node/snapshots/snapshots.h"
 #include "server/node/snapshots/state_repair.h"
@@ -19,6 +20,21 @@ START_TEST(rolling_upgrade_keeps_the_state_after_stops_and_crashes) {
         start(cluster, i, &newer);
         assert_kept(cluster);
     }
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* Otherwise a successor would seem to lack it, and wait for a voter that is down. */
+START_TEST(entry_that_raises_the_level_is_no_command) {
+    struct cluster *cluster = form(1, 0);
+    put(cluster);
+    struct node *node = cluster_node(cluster, 0);
+    const raft_index last = node->lineage->last_command;
+    const struct cluster_entry kinds[] = {{.kind = CLUSTER_ENTRY_LEVEL, .level = LEVEL_NEWEST},
+                                          {.kind = CLUSTER_ENTRY_TIME}};
+    cluster_time_append(node, &kinds[_i]);
+    cluster_settle(cluster);
+    ck_assert_uint_eq(node->lineage->last_command, last + (raft_index)_i);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -635,6 +651,7 @@ static void add_tests(TCase *tcase) {
     const int seeds = is_short_form() ? 2 : SEEDS;
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, rolling_upgrade_keeps_the_state_after_stops_and_crashes, 0, SEEDS);
+    tcase_add_loop_test(tcase, entry_that_raises_the_level_is_no_command, 0, 2);
     tcase_add_loop_test(tcase, node_does_not_apply_what_it_has_missed, 0, seeds);
     tcase_add_loop_test(tcase, drift_ends_with_the_upgrade, 0, seeds);
     tcase_add_loop_test(tcase, majority_waits_for_the_only_node_that_applied_a_command, 0, seeds);
