@@ -59,7 +59,8 @@ class DoctorUnderHelm(ClusterTest):
 
         first.kill()
         self.start_empty(first, free_ports(1)[0])
-        self.assertIn("docs/kubernetes.md#restore-after-the-loss-of-quorum", self.expect(first, "waiting", 1, f"{KUBECTL} exec db-raftd-1 -- raftd doctor   # "))
+        advice = self.expect(first, "waiting", 1, f"{KUBECTL} exec db-raftd-1 -- raftd doctor   # ")
+        self.assertIn("docs/kubernetes.md#restore-after-the-loss-of-quorum", advice)
 
     def test_an_empty_pod_replaces_its_member_once_it_reaches_the_service(self):
         cluster = self.make_release().start()

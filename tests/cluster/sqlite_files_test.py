@@ -170,7 +170,8 @@ class CommandTest(SqliteTest):
                 self.assertRegex(self.ctl("sql", "--file", self.folder / "script", code=FAILED), "not text in UTF-8.*--encoding")
             self.assertEqual(self.ctl("sql", "--file", self.folder / "script", *option), "x\nä\\x0A😀\n\ny\n2\n")
         self.assertEqual(self.ctl("sql", given=b"-- A CR is data here.\nSELECT 'a\r\nb\r' AS x;"), "x\na\\x0D\\x0Ab\\x0D\n")
-        self.assertIn("line 2: this is not text in UTF-8", self.ctl("sql", "-", given=b"CREATE TABLE t (x);\nINSERT INTO t VALUES ('\xe4');", code=FAILED))
+        script = b"CREATE TABLE t (x);\nINSERT INTO t VALUES ('\xe4');"
+        self.assertIn("line 2: this is not text in UTF-8", self.ctl("sql", "-", given=script, code=FAILED))
         self.assertIn("is empty", self.ctl("sql", code=FAILED))
         (self.folder / "script").write_text("")  # Applications ship empty migrations for the databases that need no change.
         self.ctl("sql", "--file", self.folder / "script")

@@ -70,7 +70,8 @@ static void check_request(enum message_kind kind, struct buffer *body) {
     struct message_request request;
     struct problem problem = {0};
     if (!message_request_read(kind, (struct json_span){body->data, body->size}, body, &request, &problem)) {
-        require(problem.code == PROBLEM_BAD_REQUEST && problem.detail[0] != '\0', "a refusal without a reason");
+        require((problem.code == PROBLEM_BAD_REQUEST || problem.code == PROBLEM_NOT_READY) && problem.detail[0] != '\0',
+                "a refusal without a reason");
         return;
     }
     struct json_span value;

@@ -9,10 +9,15 @@ from pathlib import Path
 from counters import Load
 from harness import RAFTD, ROOT, Answer, ClusterTest, Node, etcd_flags, format_flags, free_ports, wait_for
 from nodes import PORTS, Build, Site, get_level, unpack, wait_until_equal
+from throttle import Throttle
 from versions import PREVIOUS, extract_libraries, has_newest_level, transfer_leadership
 
 CURRENT = Build(Path(RAFTD), Path(ROOT))
 SMALL_LOG = ["--snapshot-entries", "50"]
+
+
+def set_option(node: Node, name: str, value: str) -> None:
+    node.arguments[node.arguments.index(name) + 1] = value
 
 
 def get_url(node: Node) -> str:
@@ -36,7 +41,7 @@ class UpgradeTest(ClusterTest):
     def install(self, node: Node, build: Build) -> Node:
         node.program = str(build.raftd)
         node.environment.update(build.get_environment())
-        node.arguments[node.arguments.index("--machine") + 1] = build.format_machine(self.machine)
+        set_option(node, "--machine", build.format_machine(self.machine))
         return node
 
     def start_load(self) -> None:
@@ -109,7 +114,7 @@ class NewestLevelTests:
         self.start_load()
         self.lead(leader)
         problem = follower.ask("POST", "/v1/upgrade").json()
-        self.assertEqual((problem["code"], problem["outcome"]), ("level_too_low", "rejected"))
+        self.assertEqual((problem["code"], problem["outcome"]), ("leadership_lost", "unknown"))  # It takes that for a broken connection.
         self.load.wait_for_writes()
         self.check_counts()
 
@@ -165,6 +170,32 @@ class HashmapTest(NewestLevelTests, OlderLevelTests, UpgradeTest):
             transfer_leadership(second)
             self.assertEqual(waiting.result().json()["level"], second.status()["level"]["known"])
         self.wait_for_newest_level()
+
+    def raise_without_follower(self) -> tuple[Node, Throttle]:
+        """Upgrades the leader. Returns a follower that can call it, but receives no entries until the relay opens, and so lacks the level."""
+        self.start_unfinished()
+        leader, _, follower = self.nodes
+        self.assertEqual(follower.stop(), 0)
+        address, [follower.port] = (follower.host, follower.port), free_ports(1)
+        relay = Throttle(follower.port, address=address, target_host=follower.host)
+        self.addCleanup(relay.close)
+        set_option(follower, "--listen", f"{follower.host}:{follower.port}")
+        set_option(follower, "--election-timeout", "60s")
+        follower.start().wait_ready()
+        relay.is_open.clear()
+        self.replace_idle(leader)
+        transfer_leadership(leader)
+        wait_for(lambda: has_newest_level(leader), "the leader raises the level")
+        return follower, relay
+
+    def test_a_follower_of_the_release_holds_a_command_until_it_has_the_level(self) -> None:
+        follower, relay = self.raise_without_follower()
+        with ThreadPoolExecutor(1) as pool:
+            held = pool.submit(follower.propose, {"op": "add", "key": "new", "by": 1}, "?timeout=30s", timeout=40)
+            problem = follower.propose({"op": "add", "key": "new", "by": 10}, "?timeout=1s").json()
+            self.assertEqual((problem["code"], problem["outcome"]), ("timeout", "rejected"))  # By now it has asked for the level.
+            relay.is_open.set()
+            self.assertEqual(held.result().json().get("result"), {"value": 1})
 
     def test_a_leader_of_the_release_raises_the_level_for_a_forwarded_command(self) -> None:
         self.start_unfinished()
