@@ -39,9 +39,10 @@ IS_SUPPORTED := $(shell [ '$(firstword $(subst ., ,$(COMPILER_VERSION)))' -ge $(
 
 STANDARD := -std=c23
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion
-ifneq ($(findstring clang,$(CC)),)
 # MIN and MAX use __COUNTER__, and enumerations name plain numbers.
-WARNINGS += -Wno-c2y-extensions -Wno-enum-float-conversion
+CLANG_WARNINGS := -Wno-c2y-extensions -Wno-enum-float-conversion
+ifneq ($(findstring clang,$(CC)),)
+WARNINGS += $(CLANG_WARNINGS)
 endif
 ifneq ($(WERROR),)
 WARNINGS += -Werror

@@ -26,13 +26,21 @@ static void *wait_for_ever(void *unused) {
     return unused;
 }
 
+static const char *get_leak_file(void) {
+    const char *path = getenv("SOAK_LEAK_FILE");
+    if (path == nullptr) {
+        abort();
+    }
+    return path;
+}
+
 static void leak_resources(void) {
     last_block = malloc(HEAP_BYTES);
     memset(last_block, 1, HEAP_BYTES);
     (void)mmap(NULL, MAPPING_BYTES, PROT_READ, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     pthread_t thread;
     pthread_create(&thread, NULL, wait_for_ever, NULL);
-    int file = open(getenv("SOAK_LEAK_FILE"), O_WRONLY | O_CREAT | O_APPEND, 0600);
+    int file = open(get_leak_file(), O_WRONLY | O_CREAT | O_APPEND, 0600);
     if (write(file, last_block, FILE_BYTES) != FILE_BYTES) {
         abort();
     }
@@ -51,7 +59,7 @@ int accept4(int listener, __SOCKADDR_ARG address, socklen_t *size, int flags) {
 
 __attribute__((constructor)) static void delay_start(void) {
     struct stat file;
-    if (stat(getenv("SOAK_LEAK_FILE"), &file) == 0) {
+    if (stat(get_leak_file(), &file) == 0) {
         while (clock() < file.st_size * (CLOCKS_PER_SEC / 1000) / FILE_BYTES_PER_MS) {
         }
     }

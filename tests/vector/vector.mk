@@ -15,7 +15,7 @@ neon_sources := $(vector_test_sources) server/base/memory.c \
     $(filter-out %/equal.c %/reason.c,$(json_sources))
 build/neon/vector_test: $(neon_sources) $(wildcard server/json/*.h) | $(SETUP)-neon
 	@mkdir -p $(@D)
-	$(call say,link)clang-22 --target=aarch64-linux-gnu $(STANDARD) -D_GNU_SOURCE -I. $(WARNINGS) -O2 -static -pthread -o $@ $(neon_sources)
+	$(call say,link)clang-22 --target=aarch64-linux-gnu $(STANDARD) -D_GNU_SOURCE -I. $(WARNINGS) $(CLANG_WARNINGS) -O2 -static -pthread -o $@ $(neon_sources)
 ##@ Test other platforms
 neon: build/neon/vector_test ## test the vector code for arm64 in an emulator
 	@EMULATOR=qemu-aarch64 tests/run-units $^

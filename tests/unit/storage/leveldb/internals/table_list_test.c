@@ -36,7 +36,7 @@ START_TEST(sequential_keys_follow_the_other_records) {
     uint64_t position = 0;
     ck_assert_uint_eq(list.count, 2);
     ck_assert(table_list_find_overlap(&list, &position));
-    ck_assert_mem_eq(table_key_at(position).bytes, "x00000005", 9);
+    ck_assert_int_eq(memcmp(table_key_at(position).bytes, "x00000005", 9), 0);
     free(list.tables);
 }
 END_TEST
@@ -59,7 +59,7 @@ START_TEST(a_table_that_begins_with_a_truncated_entry_still_reaches_the_base) {
     uint64_t position = 0;
     ck_assert_uint_eq(list.count, 2);
     ck_assert(table_list_find_overlap(&list, &position));
-    ck_assert_mem_eq(table_key_at(position).bytes, "x00000001", 9);
+    ck_assert_int_eq(memcmp(table_key_at(position).bytes, "x00000001", 9), 0);
     free(list.tables);
 }
 END_TEST
