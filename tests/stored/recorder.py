@@ -14,7 +14,8 @@ from pathlib import Path
 import node_logs
 from backups import download
 from harness import LIBRARIES, ROOT, wait_for
-from nodes import FIXTURES, ORDERS, REPLAY_DEADLINE, SMALL_MEMORY, Build, Site, get_level, omit_history, read, send, send_until_decided, wait_until_equal
+from nodes import (FIXTURES, ORDERS, REPLAY_DEADLINE, SMALL_MEMORY, Build, Site, get_level, omit_history, read, send, send_until_decided,
+                   wait_until_equal)
 from workloads import EDGE_STATEMENTS, PAST, SPARE_BITS, WORKLOADS, make_charge, propose, query
 
 # Two releases have the version 0.1.0. The second one has feature level 1 and etcd, and counts as 0.1.1 here.
