@@ -40,7 +40,7 @@ IS_SUPPORTED := $(shell [ '$(firstword $(subst ., ,$(COMPILER_VERSION)))' -ge $(
 STANDARD := -std=c23
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion
 # MIN and MAX use __COUNTER__, and enumerations name plain numbers.
-CLANG_WARNINGS := -Wno-c2y-extensions -Wno-enum-float-conversion
+CLANG_WARNINGS := -Wno-c2y-extensions -Wno-enum-float-conversion -Wno-enum-enum-conversion
 ifneq ($(findstring clang,$(CC)),)
 WARNINGS += $(CLANG_WARNINGS)
 endif

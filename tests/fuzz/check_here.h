@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The guard of <check.h>: it is not wanted any more. */
-#define CHECK_H
+/* The guard of our <check.h>, which includes that of Check: neither is wanted any more. */
+#define TESTS_CHECK_CHECK_H
 
 #define ck_abort_msg(...)                                                                                                  \
     do {                                                                                                                   \

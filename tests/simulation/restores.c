@@ -379,6 +379,7 @@ static void join_late_and_restore_again(struct restores *run) {
         run_processes(run, STEP_MS);
     }
     lose_disk(run, last);
+    /* NOLINTNEXTLINE(clang-analyzer-core.BitwiseShift): a cluster has only a few nodes. */
     set_partition(cluster, lagging | 1U << last, false, cluster->refused);
     start_process(run, last, true);
     run_processes(run, cluster_random(cluster, 4 * ELECTION_MS));

@@ -219,8 +219,9 @@ START_TEST(nobody_is_told_to_empty_a_disk_that_may_have_served) {
     cluster_start(cluster, 1);
     cluster_run(cluster, 5 * ELECTION_MS);
     for (size_t at = 0; at < 2; at++) {
-        const char *why = waiting_for(cluster, at, 1).why;
-        ck_assert_msg(strstr(why, "if none of the listed nodes has taken a write, empty") != NULL, "%s", why);
+        const struct node_waiting waiting = waiting_for(cluster, at, 1);
+        ck_assert_msg(strstr(waiting.why, "if none of the listed nodes has taken a write, empty") != NULL, "%s",
+                      waiting.why);
     }
     cluster_destroy(cluster);
 }

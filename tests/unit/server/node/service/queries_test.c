@@ -58,7 +58,7 @@ static void assert_shared(const char *reason) {
 }
 
 static void assert_not_shared(void) {
-    ck_assert(cluster_status(cluster, leader).machine.shared_process[0] == '\0');
+    ck_assert_str_eq(cluster_status(cluster, leader).machine.shared_process, "");
     assert_served_by(leader, &get_program(leader)->query_runner);
 }
 
@@ -325,7 +325,7 @@ START_TEST(a_second_process_that_a_query_makes_exit_restarts) {
     echo.exits = true;
     assert_problem(client_await(QUERY(cluster, leader, .text = EXIT)), PROBLEM_INVALID_COMMAND, false);
     cluster_run(cluster, 1000);
-    ck_assert(cluster_status(cluster, leader).machine.shared_process[0] == '\0');
+    ck_assert_str_eq(cluster_status(cluster, leader).machine.shared_process, "");
     ck_assert_ptr_nonnull(get_program(leader)->query_runner.process);
 }
 END_TEST

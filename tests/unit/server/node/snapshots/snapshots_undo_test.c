@@ -112,7 +112,7 @@ START_TEST(delete_at_the_end_of_a_job_can_be_undone_for_an_hour_on_every_node) {
     put_values(cluster, KEYS);
     take_snapshots(cluster);
     put_values(cluster, kind == ETCD ? ETCD_JOB_WRITES : JOB_WRITES);
-    const raft_index index = delete_keys(cluster, _i < (int)KIND_COUNT * EVENT_COUNT);
+    const raft_index index = delete_keys(cluster, _i < KIND_COUNT * EVENT_COUNT);
     for (int i = 0; i < EVENT_COUNT; i++) {
         cause_event(cluster, (enum quiet_event)((_i / KIND_COUNT + i) % EVENT_COUNT));
         expect_undo(cluster, index);
