@@ -32,7 +32,6 @@ export const absenceWords = {
     untraced: "steps unknown",
     unrecorded: "steps unknown",
     silent: "unreachable",
-    unsupported: "older version",
     refused: "rejected the request",
 };
 

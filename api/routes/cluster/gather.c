@@ -15,7 +15,7 @@
 
 struct gather_node {
     raft_node_id id;
-    const char *state;         /* NULL if there is a record; otherwise "silent", "unsupported" or "refused". */
+    const char *state;         /* NULL if there is a record; otherwise "silent" or "refused". */
     struct json_span recorded; /* The node's record. Valid if `state` is NULL. */
 };
 
@@ -39,7 +39,7 @@ static struct gather_node read_node(const struct node_request *response, const c
     struct json_span value;
     struct gather_node node = {.id = response->id, .recorded = response->object};
     if (response->object.size == 0 || !json_member(response->object, member, &value)) {
-        node.state = response->status == 0 ? "silent" : response->status == 404 ? "unsupported" : "refused";
+        node.state = response->status == 0 ? "silent" : "refused";
     }
     return node;
 }

@@ -163,7 +163,8 @@ static void add_version(void *context, const char *key, size_t key_size, const c
 START_TEST(only_an_entry_that_can_be_packed_gets_the_packed_version) {
     struct batch *batch = batch_create();
     char versions[20] = "";
-    fill_with_commands(batch, (struct storage_write){.sequential = true}, PACKING_RUN_MIN, 1 << 16); /* Too long to share. */
+    fill_with_commands(batch, (struct storage_write){.sequential = true}, PACKING_RUN_MIN,
+                       1 << 16); /* Too long to share. */
     leveldb_writebatch_iterate(batch->batch, versions, add_version, add_deletion);
     fill_with_commands(batch, (struct storage_write){.sequential = true}, PACKING_RUN_MIN + 1, 1 << 16);
     leveldb_writebatch_iterate(batch->batch, versions, add_version, add_deletion);

@@ -51,13 +51,13 @@ START_TEST(trace_lists_steps_or_state_of_each_member) {
     pair.second->node->trace = &trace;
     check_nodes(pair.first, "{\"id\":1," CLUSTER ",\"state\":\"untraced\",\"term\":0,\"steps\":[]}," SECOND
                             ",{\"id\":3,\"state\":\"silent\"}");
-    /* Node 3 lacks the path, as an older version does. A response from another node does not count for node 2. */
+    /* Node 3 lacks the path. A response from another node does not count for node 2. */
     struct members *members = &pair.first->node->status.members;
     snprintf(members->list[2].url, sizeof members->list[2].url, "http://127.0.0.1:%u/elsewhere",
              api_port(pair.second->api));
     pair.second->node->status.id = 4;
     check_nodes(pair.first, "{\"id\":1," CLUSTER ",\"state\":\"untraced\",\"term\":0,\"steps\":[]},"
-                            "{\"id\":2,\"state\":\"refused\"},{\"id\":3,\"state\":\"unsupported\"}");
+                            "{\"id\":2,\"state\":\"refused\"},{\"id\":3,\"state\":\"refused\"}");
     ck_assert_uint_eq(pair.first->api->traces, 0);
     stop_pair(&pair);
 }

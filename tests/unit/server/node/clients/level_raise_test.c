@@ -326,7 +326,7 @@ END_TEST
 
 START_TEST(level_is_restored_from_log_and_snapshot) {
     struct cluster *cluster = leases_cluster(3, 8);
-    size_t leader = cluster_form_old(cluster);
+    cluster_form_old(cluster);
     cluster_upgrade(cluster);
     assert_level(cluster, LEVEL_NEWEST);
     for (size_t i = 0; i < 3; i++) {
@@ -334,7 +334,7 @@ START_TEST(level_is_restored_from_log_and_snapshot) {
         ck_assert_uint_eq(cluster->members[i].node->applier.level, 0);
         ck_assert_uint_eq(cluster_level_newest(cluster->members[i].node), LEVEL_NEWEST);
     }
-    leader = cluster_await_leader(cluster);
+    const size_t leader = cluster_await_leader(cluster);
     assert_level(cluster, LEVEL_NEWEST);
     assert_problem(client_await(cluster_snapshot(cluster, leader)), PROBLEM_NONE, false);
     cluster_run(cluster, HEARTBEAT_MS);

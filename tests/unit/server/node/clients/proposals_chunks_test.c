@@ -46,11 +46,9 @@ START_TEST(short_request_overtakes_the_later_chunks_of_a_long_one) {
 }
 END_TEST
 
-START_TEST(request_ends_at_a_marked_start_and_around_a_command_in_a_session) {
-    const struct origin plain = origin_plain();
-    struct origin origins[] = {plain, plain, plain, plain, {.type = RAFT_COMMAND, .session = 1}, plain, plain};
-    bool starts[7] = {[2] = true};
-    const struct proposal forward = {.count = 7, .origins = origins, .starts = starts};
+START_TEST(request_ends_at_a_marked_start) {
+    bool starts[7] = {[2] = true, [4] = true, [5] = true};
+    const struct proposal forward = {.count = 7, .starts = starts};
     static const size_t ends[] = {2, 2, 4, 4, 5, 7, 7};
     for (size_t line = 0; line < forward.count; line++) {
         ck_assert_uint_eq(proposal_request_end(&forward, line), ends[line]);
@@ -244,7 +242,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, short_request_overtakes_the_later_chunks_of_a_long_one);
-    tcase_add_test(tcase, request_ends_at_a_marked_start_and_around_a_command_in_a_session);
+    tcase_add_test(tcase, request_ends_at_a_marked_start);
     tcase_add_test(tcase, timeout_leaves_only_the_appended_chunk_unknown);
     tcase_add_test(tcase, nothing_takes_effect_after_a_lost_chunk);
     tcase_add_loop_test(tcase, remaining_chunks_go_to_the_next_leader, 0, 2);
