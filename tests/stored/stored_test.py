@@ -40,7 +40,8 @@ class Fixture(LoggedTest):
         done = subprocess.run(list(map(str, command)), env=os.environ | BUILD.get_environment(), stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=REPLAY_DEADLINE, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertNotRegex(done.stderr, "(?m)^raft(d|ctl): ")  # A `Machine` prints the exceptions of its handlers there, too.
+        # A `Machine` prints the exceptions of its handlers there, and the replay of a service prints a note.
+        self.assertNotRegex(done.stderr, "(?m)^raft(d|ctl): (?!the log of a Service holds its outcomes)")
         return [json.loads(line) for line in done.stdout.split("\n") if line.startswith("{")]
 
     def replay(self, number, *options):
