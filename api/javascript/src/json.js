@@ -1,5 +1,8 @@
 // JSON with exact integers.
 
+// npm only warns of an older Node.js, on which a state machine would fail at its first large integer.
+if (!JSON.rawJSON || !Uint8Array.prototype.toHex) throw new Error("raftd-client needs Node.js 26, or a current browser");
+
 const JSON_TYPES = ["Null", "Boolean", "Number", "BigInt", "String", "Array", "Object"];
 
 /**

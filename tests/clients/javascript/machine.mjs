@@ -206,3 +206,12 @@ test("a stream that fills up causes one warning", () => {
   assert.equal(countWarnings((line, encoding, done) => void Promise.resolve().then(done)), 1);
   assert.equal(countWarnings((line, encoding, done) => done()), 0);
 });
+
+test("the library does not load on an older runtime", () => {
+  for (const entry of ["raftd.js", "machine.js"]) {
+    const url = new URL(`../../../api/javascript/${entry}`, import.meta.url);
+    const script = `delete JSON.rawJSON; await import(${JSON.stringify(url)});`;
+    const { stderr } = spawnSync(process.execPath, ["--input-type=module", "--eval", script], { encoding: "utf8" });
+    assert.match(stderr, /Error: raftd-client needs Node\.js 26/);
+  }
+});
