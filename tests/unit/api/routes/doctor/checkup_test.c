@@ -4,6 +4,7 @@
 #include "server/options/options_table.h"
 #include "server/replies/response_json.h"
 
+#include "server/base/level.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/routes/doctor/checkup_fixture.h"
 
@@ -432,6 +433,11 @@ START_TEST(versions_that_differ_are_told_by_node) {
     given_a_healthy_cluster();
     strcpy(checkup->nodes[2].version, "1.1.0");
     says(found("mixed_versions", CHECKUP_WARNING, 0)->evidence, "node 1 runs 1.0.0, node 2 runs 1.0.0, node 3 runs 1.1.0");
+    says(found("mixed_versions", CHECKUP_WARNING, 0)->command, "stop all nodes");
+    strcpy(checkup->nodes[0].version, RAFTD_VERSION);
+    strcpy(checkup->nodes[1].version, RAFTD_VERSION);
+    strcpy(checkup->nodes[2].version, RELEASE_PREVIOUS);
+    says(found("mixed_versions", CHECKUP_WARNING, 0)->command, "one after the other");
     end();
 }
 END_TEST
