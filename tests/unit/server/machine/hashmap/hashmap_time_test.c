@@ -221,6 +221,25 @@ START_TEST(keys_have_no_metadata_below_level_1) {
 }
 END_TEST
 
+/* A leader of an old release may have appended them. */
+START_TEST(commands_of_level_3_are_rejected_below_it) {
+    static const char *const commands[] = {"{\"op\":\"add\",\"key\":\"k\",\"by\":1}",
+                                           "{\"op\":\"delete\",\"prefix\":\"k\"}",
+                                           "{\"op\":\"txn\",\"then\":[{\"op\":\"add\",\"key\":\"k\",\"by\":1}]}"};
+    struct driver map = driver_create(machine_hashmap());
+    map.machine->raise(map.state, MACHINE_LEVEL_EVENTS - 1, ++map.index);
+    driver_apply(&map, PUT("k", "1"));
+    const struct json_span command = driver_scan(commands[_i]);
+    struct bytes why = bytes_empty();
+    ck_assert_int_eq(map.machine->apply(map.state, ++map.index, command.data, command.size, bytes_output(&why)),
+                     MACHINE_REFUSED);
+    ck_assert_ptr_nonnull(strstr(why.data, "need a cluster of level 3"));
+    ck_assert_str_eq(driver_query(&map, GET("k")), "{\"found\":true,\"value\":1}");
+    bytes_free(&why);
+    driver_destroy(&map);
+}
+END_TEST
+
 START_TEST(original_commands_need_no_feature_level) {
     static const char *const commands[] = {PUT("set", "\"txn\""),
                                            "{\"op\":\"cas\",\"key\":\"k\",\"value\":1,\"if\":1}",
@@ -264,6 +283,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, one_entry_expires_a_limited_number_of_keys_oldest_first);
     tcase_add_test(tcase, the_longest_keys_fit_into_one_result);
     tcase_add_test(tcase, keys_have_no_metadata_below_level_1);
+    tcase_add_loop_test(tcase, commands_of_level_3_are_rejected_below_it, 0, 3);
     tcase_add_test(tcase, original_commands_need_no_feature_level);
     tcase_add_test(tcase, older_keys_report_the_index_of_the_raise_as_modified);
 }
