@@ -100,7 +100,7 @@ static void propose_body(struct gateway_call *call) {
                                              .context = call});
 }
 
-/* Until a user or a role is added, other Auth commands stay out of the log, where they would finish an upgrade. */
+/* Until a user or a role is added, other Auth commands stay out of the log. */
 static bool precedes_first_user(const struct gateway_call *call) {
     const enum etcd_call command = call->method->machine_call;
     return command >= ETCD_CALL_AUTH_ENABLE && command != ETCD_CALL_USER_ADD && command != ETCD_CALL_ROLE_ADD &&
