@@ -55,7 +55,7 @@ class NewClusterTest(ClusterTest):
 class OlderPeerTest(ClusterTest):
     def request_vote(self, node: Node, term: int, version: str | None, sender: int = 2) -> Answer:
         status = node.status()
-        request = {"cluster_id": status["cluster_id"], "from": sender, "from_incarnation": "0" * 32, "to": 1,
+        request = {"cluster_id": status["cluster_id"], "from": sender, "from_incarnation": f"{sender:032}", "to": 1,
                    "to_incarnation": status["incarnation"], "round": 1, "term": term, "candidate_id": sender, "last_log_index": 1000,
                    "last_log_term": term - 1, "pre_vote": False}
         return node.ask("POST", "/raft/v1/request_vote", json.dumps(request), {"User-Agent": f"raftd/{version}"} if version else {})
