@@ -130,7 +130,8 @@ jobs:
       - name: Create the release
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "CHANGELOG.md lists the changes." build/dist/*
       # This is last, because GitHub rejects the push if a workflow has changed on all branches since this commit.
+      # Go would take api/go/vX.Y.Z from version 2 on only with another import path.
       - name: Tag the Go module
         run: |
           gh auth setup-git
-          git push origin "HEAD:refs/tags/api/go/$GITHUB_REF_NAME"
+          git push origin "HEAD:refs/tags/go-$GITHUB_REF_NAME"

@@ -92,14 +92,15 @@ class GoInstallTest(LoggedTest):
 
     def test_from_a_git_url_with_the_tag_of_the_release(self):
         shutil.copytree(Path(ROOT, "api/go"), self.folder / "clone/api/go")
-        [push] = re.findall(r"git push .*api/go/.*", Path(ROOT, ".github/workflows/release.yml").read_text())
+        [push] = re.findall(r"git push .*refs/tags/go-.*", Path(ROOT, ".github/workflows/release.yml").read_text())
         self.call(f"""git config --global url.file://{self.folder}/.insteadOf https://{HOST}/
                       git init --bare ../raftd.git && git init && git remote add origin ../raftd.git
                       git add . && git -c user.name=test -c user.email=test@example.invalid commit -m release
                       GITHUB_REF_NAME=v{VERSION} && {push}""", self.folder / "clone")
         installation = find_blocks("sh")[1].replace("HOST", HOST).replace("PATH", "raftd").replace("VERSION", VERSION)
         self.check_first_example(f"go mod init app\n{installation}go run .")
-        self.assertIn(f"{HOST}/raftd.git/api/go v{VERSION}", self.call("go list -m raftd"))
+        commit = self.call("git rev-parse --short=12 HEAD", self.folder / "clone").strip()
+        self.assertRegex(self.call("go list -m raftd"), f"{HOST}/raftd.git/api/go v.*-{commit}")
         self.assertIn("missing ziphash", self.call("! go mod verify 2>&1"))
         wrong_sum = "A" * 43 + "="
         self.assertIn("checksum mismatch", self.call(f"""sed -i '1s/h1:.*/h1:{wrong_sum}/' go.sum && go clean -modcache
