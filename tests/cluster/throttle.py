@@ -1,5 +1,6 @@
 """A slow network: everything sent to a port passes through here, so many bytes a second on each connection."""
 
+import contextlib
 import socket
 import threading
 import time
@@ -65,4 +66,6 @@ class Throttle:
 
     def close(self):
         self.is_open.set()
+        with contextlib.suppress(OSError):  # Without this, the thread in accept() would keep the port.
+            self.listener.shutdown(socket.SHUT_RDWR)
         self.listener.close()
