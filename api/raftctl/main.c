@@ -16,7 +16,8 @@ static int (*const commands[OPTIONS_COMMANDS])(struct ctl *) = {
     [OPTIONS_PUT] = put_run,         [OPTIONS_GET] = get_run,           [OPTIONS_DEL] = del_run,
     [OPTIONS_LS] = ls_run,           [OPTIONS_IMPORT] = import_run,     [OPTIONS_EXPORT] = export_run,
     [OPTIONS_SQL] = sql_run,         [OPTIONS_TOKEN] = token_run,       [OPTIONS_HISTORY] = history_run,
-    [OPTIONS_REVERT] = revert_run,   [OPTIONS_PURGE] = purge_run,
+    [OPTIONS_REVERT] = revert_run,   [OPTIONS_PURGE] = purge_run,       [OPTIONS_DU] = du_run,
+    [OPTIONS_SYNC] = sync_run,       [OPTIONS_EXEC] = exec_run,
 };
 
 /* Returns the exit code, which is `code` if all output was written. */
