@@ -36,6 +36,7 @@ static const char member_names[OPERATION_MEMBERS][sizeof "unless_ttl"] = {
     [OPERATION_BEFORE_MS] = "before_ms",
     [OPERATION_DRY_RUN] = "dry_run",
     [OPERATION_EXCEPT] = "except",
+    [OPERATION_KEEP_TTL] = "keep_ttl",
 };
 
 enum operation_member operation_find_member(struct json_span name) {

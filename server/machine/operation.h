@@ -40,6 +40,7 @@ enum operation_member {
     OPERATION_BEFORE_MS,
     OPERATION_DRY_RUN,
     OPERATION_EXCEPT,
+    OPERATION_KEEP_TTL,
     OPERATION_MEMBERS /* How many there are. */
 };
 

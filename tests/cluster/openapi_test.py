@@ -17,7 +17,7 @@ COMMANDS = [
     ("Cas", {"op": "cas", "key": "absent", "expected": 1, "value": 2}),
     ("Set", {"op": "set", "key": "b", "value": "long", "ttl_ms": HOUR, "if": {"absent": True}}),
     ("Set", {"op": "set", "key": "absent", "value": 1, "if": {"equals": 1, "modified": 1}}),
-    ("Set", {"op": "set", "key": "b", "value": "text", "untyped": False, "unless_ttl": True}),
+    ("Set", {"op": "set", "key": "b", "value": "text", "untyped": False, "unless_ttl": True, "keep_ttl": False}),
     ("Touch", {"op": "touch", "key": "b", "ttl_ms": 3153600000000}),
     ("Add", {"op": "add", "key": "c/n", "by": -2**60, "ttl_ms": HOUR}),
     ("Delete", {"op": "delete", "key": "a", "quiet": False}),

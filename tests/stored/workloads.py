@@ -99,6 +99,7 @@ class Hashmap(Workload):
                 {"op": "set", "key": f"{key}/then", "value": "no number", "untyped": True},
                 {"op": "set", "key": f"{key}/lease", "value": 2, "unless_ttl": True},
                 {"op": "set", "key": f"{key}/lasting", "value": 2, "unless_ttl": True},
+                {"op": "set", "key": f"{key}/lease", "value": 3, "keep_ttl": True},
             ]
         return list(map(propose, commands)) + (self.make_history(f"kept/history/{name}/") if self.has_level_8 else [])
 

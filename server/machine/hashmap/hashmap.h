@@ -63,7 +63,7 @@ struct hashmap {
     uint64_t index;              /* The index of the entry that is being applied. */
     uint64_t read_bytes;         /* Bytes of values that all commands have read; used to limit a transaction. */
     uint64_t bytes;              /* The sum of hashmap_key_bytes over all keys. */
-    bool strict; /* "untyped" and "unless_ttl" take effect. Not part of a snapshot: the node raises a restored state. */
+    bool strict; /* The members of a set from level 8 take effect. Not in a snapshot: the node raises a restored state. */
     uint64_t changes; /* Counts changes of `now`, for machine_query. Not part of a snapshot. */
 };
 
@@ -187,6 +187,7 @@ struct hashmap_command {
     bool quiet;                /* A delete omits the previous value. Levels below 3 treat the member as a note. */
     bool untyped;    /* A set stores the JSON in its text (untyped.h). find_obstacle clears it unless the key needs that. */
     bool unless_ttl; /* A set leaves a key that expires as it is. */
+    bool keep_ttl;   /* A set keeps the expiry time of a key that has one. */
     struct hashmap_condition condition; /* For set. */
     struct cow_place place;             /* For set: find_obstacle finds the key, so that `run` need not. */
     struct json_span conditions;        /* For txn, like the next two: an array; `data` is NULL if it is omitted. */
@@ -207,8 +208,8 @@ enum machine_verdict hashmap_check(const char *command, size_t size, struct mach
 /* Returns the feature level that a command needs according to the table `kinds`. A txn needs the highest of its own level
  * and those of its conditions and commands. */
 uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span command);
-/* Returns true if the command, or one of its txn, has "unless_ttl":true. */
-bool hashmap_has_unless_ttl(struct json_span command);
+/* Returns true if the command, or one of its txn, has "unless_ttl":true or "keep_ttl":true. */
+bool hashmap_has_ttl_flag(struct json_span command);
 
 /* -- hashmap_apply.c: commands of one key; hashmap_txn.c: several at once -- */
 

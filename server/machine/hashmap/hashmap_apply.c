@@ -125,7 +125,10 @@ static void store_typed(struct hashmap *map, const struct hashmap_command *comma
     if (command->untyped) {
         (void)parse_text(command, &text, &value);
     }
-    struct pair *pair = hashmap_pair(map, command->key.bytes, command->key.size, value, command->ttl_ms);
+    const struct pair *current = command->place.pair;
+    const uint64_t kept_ms = command->keep_ttl && map->strict && current != nullptr ? hashmap_expires_ms(current) : 0;
+    struct pair *pair = kept_ms > 0 ? hashmap_pair_of(command->key.bytes, command->key.size, value, map->index, kept_ms)
+                                    : hashmap_pair(map, command->key.bytes, command->key.size, value, command->ttl_ms);
     pair_release(hashmap_put_at(map, &command->place, pair));
     free(text);
 }
@@ -267,7 +270,7 @@ const struct hashmap_kind hashmap_kinds[] = {
      .run = remove_key},
     {.form = {.name = "set",
               .members = KEYED | FORM_MEMBER(VALUE) | FORM_MEMBER(TTL) | FORM_MEMBER(IF) | FORM_MEMBER(UNTYPED) |
-                         FORM_MEMBER(UNLESS_TTL),
+                         FORM_MEMBER(UNLESS_TTL) | FORM_MEMBER(KEEP_TTL),
               .usage = "Use {\"op\":\"set\",\"key\":\"k\",\"value\":1,\"ttl_ms\":60000,\"if\":{\"absent\":true}}; "
                        "\"if\" takes \"equals\", \"absent\" and \"modified\""},
      .level = 1,

@@ -153,6 +153,7 @@ static enum machine_verdict read_members(const struct operation *operation, stru
     out_command->quiet = is_true(operation, OPERATION_QUIET);
     out_command->untyped = is_true(operation, OPERATION_UNTYPED);
     out_command->unless_ttl = is_true(operation, OPERATION_UNLESS_TTL);
+    out_command->keep_ttl = is_true(operation, OPERATION_KEEP_TTL);
     out_command->ttl_ms = 0;
     if ((kind->form.members & FORM_MEMBER(TTL)) != 0 &&
         read_ttl(operation, (kind->required & FORM_MEMBER(TTL)) != 0, &out_command->ttl_ms, why) == MACHINE_REFUSED) {
@@ -319,8 +320,8 @@ static const char *check_deletion(const struct operation *deletion) {
 
 /* Returns the error for flags of a set that would have no effect, or nullptr. */
 static const char *check_set_flags(const struct operation *set) {
-    if (!is_flag(set, OPERATION_UNTYPED) || !is_flag(set, OPERATION_UNLESS_TTL)) {
-        return "\"untyped\" and \"unless_ttl\" of a set must be true or false";
+    if (!is_flag(set, OPERATION_UNTYPED) || !is_flag(set, OPERATION_UNLESS_TTL) || !is_flag(set, OPERATION_KEEP_TTL)) {
+        return "\"untyped\", \"unless_ttl\" and \"keep_ttl\" of a set must be true or false";
     }
     const bool is_typed = operation_has(set, OPERATION_VALUE) && json_type(set->members[OPERATION_VALUE]) != JSON_STRING;
     return is_true(set, OPERATION_UNTYPED) && is_typed ? "\"untyped\" needs a string as \"value\"" : nullptr;
@@ -430,23 +431,27 @@ uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span comman
         command, raise_to_branch(kinds, command, "else", raise_to_branch(kinds, command, "then", kind->level)));
 }
 
-static bool branch_has_unless_ttl(struct json_span branch) {
+static bool has_ttl_flag(const struct operation *operation) {
+    return is_true(operation, OPERATION_UNLESS_TTL) || is_true(operation, OPERATION_KEEP_TTL);
+}
+
+static bool branch_has_ttl_flag(struct json_span branch) {
     if (branch.data == nullptr || json_type(branch) != JSON_ARRAY) {
         return false;
     }
     struct operation operation;
     struct json_cursor cursor = json_open(branch);
     for (struct json_span element; json_next_element(&cursor, &element);) {
-        if (operation_read(element.data, element.size, &operation) && is_true(&operation, OPERATION_UNLESS_TTL)) {
+        if (operation_read(element.data, element.size, &operation) && has_ttl_flag(&operation)) {
             return true;
         }
     }
     return false;
 }
 
-bool hashmap_has_unless_ttl(struct json_span command) {
+bool hashmap_has_ttl_flag(struct json_span command) {
     struct operation operation;
     return operation_read(command.data, command.size, &operation) &&
-           (is_true(&operation, OPERATION_UNLESS_TTL) || branch_has_unless_ttl(operation.members[OPERATION_THEN]) ||
-            branch_has_unless_ttl(operation.members[OPERATION_ELSE]));
+           (has_ttl_flag(&operation) || branch_has_ttl_flag(operation.members[OPERATION_THEN]) ||
+            branch_has_ttl_flag(operation.members[OPERATION_ELSE]));
 }

@@ -63,7 +63,10 @@ static void write_step(struct history_sim *history, struct json_writer *writer) 
     if (strcmp(op, "put") == 0 || strcmp(op, "set") == 0) {
         write_value(history, writer);
     }
-    if (strcmp(op, "set") == 0 || strcmp(op, "touch") == 0) {
+    const bool keeps_ttl = strcmp(op, "set") == 0 && history_sim_pick(history, 3) == 0;
+    if (keeps_ttl) {
+        json_write_member_bool(writer, "keep_ttl", true);
+    } else if (strcmp(op, "set") == 0 || strcmp(op, "touch") == 0) {
         json_write_member_uint64(writer, "ttl_ms", 1 + history_sim_pick(history, 20 * history->simulation->plan.step_ms));
     }
     if (strcmp(op, "add") == 0) {

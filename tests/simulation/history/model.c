@@ -201,7 +201,8 @@ static bool apply_step(struct history_model *model, struct json_span command) {
             write_key(model, range.key, value, false);
         }
     } else { /* put and set. The clients send untyped text only to a key that holds a number. */
-        const bool has_ttl = model_get_member(command, "ttl_ms").size > 0;
+        const bool has_ttl = model_get_member(command, "ttl_ms").size > 0 ||
+                             (json_member_true(command, "keep_ttl") && key != nullptr && key->has_ttl);
         write_key(model, range.key, json_member_true(command, "untyped") ? model_unquote(value) : value, has_ttl);
     }
     return true;

@@ -1,4 +1,4 @@
-/* The members of set from feature level 8 on: "untyped" and "unless_ttl". */
+/* The members of set from feature level 8 on: "untyped", "unless_ttl" and "keep_ttl". */
 #include "server/machine/hashmap/hashmap.h"
 
 #include "tests/support/check_main.h"
@@ -99,11 +99,38 @@ START_TEST(unless_ttl_spares_only_a_key_that_expires) {
 }
 END_TEST
 
-START_TEST(below_level_8_both_members_are_ignored) {
+/* Returns the time at which the key expires, or 0. */
+static uint64_t read_expiry(struct driver *map) {
+    uint64_t expires_ms = 0;
+    json_member_uint64(json_span_of(driver_query(map, "{\"op\":\"get\",\"key\":\"k\",\"meta\":true}")), "expires_ms",
+                       UINT64_MAX, &expires_ms);
+    return expires_ms;
+}
+
+START_TEST(keep_ttl_changes_the_value_and_version_but_not_the_expiry) {
+    struct driver map = create_map(MACHINE_LEVEL_STRICT);
+    driver_apply(&map, SET("1,\"keep_ttl\":true"));
+    ck_assert_uint_eq(read_expiry(&map), 0);
+    driver_apply(&map, SET("2,\"keep_ttl\":true,\"ttl_ms\":50"));
+    ck_assert_uint_eq(read_expiry(&map), 50);
+    driver_apply(&map, "{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":70}");
+    ck_assert_str_eq(driver_apply(&map, SET("3,\"keep_ttl\":true,\"ttl_ms\":5,\"if\":{\"modified\":3}")),
+                     "{\"done\":true}");
+    ck_assert_uint_eq(read_expiry(&map), 70);
+    ck_assert_str_eq(driver_apply(&map, SET("4,\"if\":{\"modified\":3}")), "{\"done\":false,\"current\":3,\"modified\":5}");
+    driver_apply(&map, SET("4,\"keep_ttl\":false"));
+    ck_assert_uint_eq(read_expiry(&map), 0);
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(below_level_8_the_members_are_ignored) {
     struct driver map = create_map(MACHINE_LEVEL_STRICT - 1);
     driver_apply(&map, SET("true,\"ttl_ms\":50"));
-    ck_assert_str_eq(driver_apply(&map, SET("\"no\",\"unless_ttl\":true,\"untyped\":true")), "{\"done\":true}");
+    ck_assert_str_eq(driver_apply(&map, SET("\"no\",\"unless_ttl\":true,\"untyped\":true,\"keep_ttl\":true")),
+                     "{\"done\":true}");
     ck_assert_str_eq(read_key(&map), FOUND("\"no\""));
+    ck_assert_uint_eq(read_expiry(&map), 0);
     driver_destroy(&map);
 }
 END_TEST
@@ -112,10 +139,12 @@ static uint32_t find_level(const char *command) {
     return machine_hashmap()->level(command, strlen(command));
 }
 
-START_TEST(only_unless_ttl_needs_level_8_to_enter_the_log) {
+START_TEST(only_the_ttl_flags_need_level_8_to_enter_the_log) {
     ck_assert_uint_eq(find_level(UNTYPED("1")), MACHINE_LEVEL_TIME);
     ck_assert_uint_eq(find_level(TXN(SET("1,\"unless_ttl\":false"))), MACHINE_LEVEL_TIME);
     ck_assert_uint_eq(find_level(SET("1,\"unless_ttl\":true")), MACHINE_LEVEL_STRICT);
+    ck_assert_uint_eq(find_level(SET("1,\"keep_ttl\":true")), MACHINE_LEVEL_STRICT);
+    ck_assert_uint_eq(find_level(TXN(SET("1,\"keep_ttl\":true"))), MACHINE_LEVEL_STRICT);
     ck_assert_uint_eq(find_level(TXN(SET("1") "," SET("1,\"unless_ttl\":true"))), MACHINE_LEVEL_STRICT);
     ck_assert_uint_eq(find_level("{\"op\":\"txn\",\"else\":[" SET("1,\"unless_ttl\":true") "]}"), MACHINE_LEVEL_STRICT);
 }
@@ -123,7 +152,7 @@ END_TEST
 
 START_TEST(members_without_an_effect_are_rejected) {
     static const char *const commands[] = {SET("1,\"untyped\":true"), SET("\"1\",\"untyped\":1"),
-                                           TXN(SET("1,\"unless_ttl\":\"yes\"")),
+                                           TXN(SET("1,\"unless_ttl\":\"yes\"")), SET("1,\"keep_ttl\":1"),
                                            "{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"unless_ttl\":true}"};
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         ck_assert_int_eq(hashmap_check(commands[i], strlen(commands[i]), operation_nowhere()), MACHINE_REFUSED);
@@ -135,8 +164,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, untyped_text_keeps_the_type_or_is_rejected, 0, sizeof texts / sizeof texts[0]);
     tcase_add_test(tcase, untyped_text_nests_no_deeper_than_a_value_in_a_command);
     tcase_add_test(tcase, unless_ttl_spares_only_a_key_that_expires);
-    tcase_add_test(tcase, below_level_8_both_members_are_ignored);
-    tcase_add_test(tcase, only_unless_ttl_needs_level_8_to_enter_the_log);
+    tcase_add_test(tcase, keep_ttl_changes_the_value_and_version_but_not_the_expiry);
+    tcase_add_test(tcase, below_level_8_the_members_are_ignored);
+    tcase_add_test(tcase, only_the_ttl_flags_need_level_8_to_enter_the_log);
     tcase_add_test(tcase, members_without_an_effect_are_rejected);
 }
 

@@ -6,10 +6,10 @@
 
 enum { WIDE_TXN_COMMANDS = 120 };
 
-static const char *const member_names[] = {"op",     "key",      "value",  "untyped",   "unless_ttl", "expected", "prefix",
-                                           "after",  "limit",    "ttl_ms", "if",        "then",       "else",     "equals",
-                                           "absent", "modified", "meta",   "folders",   "contains",   "longest",  "by",
-                                           "quiet",  "all",      "before", "before_ms", "dry_run",    "except"};
+static const char *const member_names[] = {
+    "op", "key",   "value", "untyped", "unless_ttl", "expected", "prefix", "after",   "limit",    "ttl_ms",
+    "if", "then",  "else",  "equals",  "absent",     "modified", "meta",   "folders", "contains", "longest",
+    "by", "quiet", "all",   "before",  "before_ms",  "dry_run",  "except", "keep_ttl"};
 _Static_assert(COUNT_OF(member_names) == OPERATION_MEMBERS, "every member has a name, in the order of the enum");
 
 /* The schema of an object. The members are sets of FORM_MEMBER. */
@@ -168,6 +168,7 @@ static void write_member(struct generator *generator, struct schema schema, enum
         json_write_bool(writer, random_chance(generator, 70));
         break;
     case OPERATION_UNTYPED:
+    case OPERATION_KEEP_TTL:
     case OPERATION_DRY_RUN:
         json_write_bool(writer, random_chance(generator, 30));
         break;
