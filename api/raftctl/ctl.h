@@ -96,6 +96,7 @@ int snapshot_run(struct ctl *ctl);
 int doctor_run(struct ctl *ctl);
 int bench_run(struct ctl *ctl);
 int lock_run(struct ctl *ctl);
+int lock_break_run(struct ctl *ctl);
 
 /* Prints a response of /v1/cluster as a table. Returns false if it is invalid. */
 bool status_print(const struct raftclient_answer *answer);

@@ -42,7 +42,7 @@ static int run(const struct options *options) {
     if (!ctl_open(&ctl, options)) {
         return CTL_WRONG_OPTION;
     }
-    int code = commands[options->command](&ctl);
+    int code = options->break_lock ? lock_break_run(&ctl) : commands[options->command](&ctl);
     ctl_close(&ctl);
     return finish(code, ctl.changed);
 }

@@ -104,13 +104,17 @@ const struct command command_table[OPTIONS_COMMANDS] = {
      "As for raftd doctor, --token-file may be the token file of a node, and RAFTD_TOKEN may have the token."},
     {"bench", "  raftctl bench                   measure requests per second, and their latency",
      "Without --command each client writes a key of its own, \"raftctl-bench-...\", and deletes it at the end."},
-    {"lock", "  raftctl lock NAME -- COMMAND    run a command while holding an exclusive lock",
+    {"lock",
+     "  raftctl lock NAME -- COMMAND    run a command while holding an exclusive lock\n"
+     "  raftctl lock --break NAME       end the lock of another holder, safely",
      "The lock is the key NAME of the state machine hashmap. raftctl renews it while the command runs, and releases it "
      "afterwards. If the cluster cannot be reached for four fifths of --ttl, the lock is lost: the command gets SIGTERM, and "
      "SIGKILL when --ttl expires. RAFTCTL_LOCK_TOKEN holds a fencing token, higher for each later holder. Any system that the "
      "command writes to should reject a token that is lower than one it has seen.\n\n"
      "The option --timeout limits how long to wait for the lock; 0s tries once. raftctl exits with the command's exit code, "
-     "or by the signal that killed the command."},
+     "or by the signal that killed the command.\n\n"
+     "After --break, the holder's next renewal fails, and the lock stays taken until the holder's time has run out. raftctl "
+     "waits for that; if --timeout expires first, the exit code is 3."},
     {"failover", "  raftctl failover                show the last failover, step by step",
      "Each node uses its own clock, so times of two nodes can differ by some milliseconds."},
 };

@@ -15,7 +15,7 @@ from raftctl import DONE, FAILED, RAFTCTL, UNAVAILABLE, UNKNOWN, WRONG, url
 NOT_FOUND = 127
 
 
-class LockTest(ClusterTest):
+class LockCase(ClusterTest):
     def start_cluster(self, *arguments, **options):
         self.nodes = self.cluster(*arguments, **options).start()
         self.work_dir = self.nodes.directory
@@ -52,6 +52,8 @@ class LockTest(ClusterTest):
     def lock_entry(self, name="job"):
         return self.nodes.nodes[0].query({"op": "get", "key": name, "meta": True}).json()["result"]
 
+
+class LockTest(LockCase):
     def test_commands_run_one_at_a_time_with_increasing_tokens(self):
         self.start_cluster()
         script = "mkdir alone && echo $RAFTCTL_LOCK_TOKEN >>tokens && sleep 0.2 && rmdir alone"
@@ -217,6 +219,59 @@ class LockTest(ClusterTest):
         self.start_cluster(count=1, extra=["--machine", "register"])
         self.assertIn("needs the state machine hashmap", self.assert_exits(self.start_lock("--", "touch", "never"), FAILED)[1])
         self.assertFalse(os.path.exists(os.path.join(self.work_dir, "never")))
+
+
+class BreakTest(LockCase):
+    def start_holder(self, ttl):
+        """Starts a holder whose command ignores SIGTERM. It keeps a lock of the kernel, which shows whether it still runs."""
+        holder = self.start_lock("--ttl", ttl, "--", "sh", "-c", "trap '' TERM; exec 9>alone; flock 9; touch started; exec sleep 1000")
+        self.wait_running()
+        return holder
+
+    def break_while_another_waits(self, disturb):
+        self.start_cluster()
+        holder = self.start_holder("6s")
+        waiter = self.start_lock("--", "flock", "--nonblock", "alone", "true")
+        disturb(self.nodes.leader())
+        output, _ = self.assert_exits(self.start_lock("--break"), DONE)
+        self.assertEqual(output, "OK\n")
+        self.assertEqual(subprocess.run(["flock", "--nonblock", "alone", "true"], cwd=self.work_dir, check=False).returncode, 0)
+        self.assertIn("is lost", self.assert_exits(holder, UNKNOWN)[1])
+        self.assert_exits(waiter, DONE)
+
+    def test_holder_has_ended_before_the_next_begins(self):
+        self.break_while_another_waits(lambda leader: None)
+
+    def test_break_through_a_killed_leader(self):
+        self.break_while_another_waits(lambda leader: leader.kill())
+
+    def test_break_through_a_frozen_leader(self):
+        self.break_while_another_waits(lambda leader: leader.freeze())
+
+    def test_broken_lock_keeps_its_expiry_and_cannot_be_renewed_or_acquired(self):
+        node = self.start_cluster(count=1).nodes[0]
+        node.propose({"op": "set", "key": "job", "value": "worker-1", "ttl_ms": 3600000})
+        before = self.lock_entry()
+        for timeout in ("0s", "300ms"):
+            self.assertIn("is broken, but stays taken", self.assert_exits(self.start_lock("--break", "--timeout", timeout), UNKNOWN)[1])
+        after = self.lock_entry()
+        self.assertEqual((after["value"], after["expires_ms"]), ({"broken": True}, before["expires_ms"]))
+        self.assertGreater(after["modified"], before["modified"])
+        self.assert_exits(self.start_lock("--timeout", "0s", "--", "true"), UNAVAILABLE)
+
+    def test_only_a_lock_is_broken(self):
+        node = self.start_cluster(count=1).nodes[0]
+        self.assertIn("nobody holds the lock 'job'", self.assert_exits(self.start_lock("--break"), FAILED)[1])
+        self.assertFalse(self.lock_entry()["found"])
+        node.propose({"op": "put", "key": "job", "value": "mine"})
+        self.assertIn("is not a lock", self.assert_exits(self.start_lock("--break"), FAILED)[1])
+        self.assertEqual(self.lock_entry()["value"], "mine")
+        for arguments in (["--", "true"], ["--ttl", "5s"], ["other"]):
+            self.assert_exits(self.start_lock("--break", *arguments), WRONG)
+
+    def test_break_requires_the_hashmap_state_machine(self):
+        self.start_cluster(count=1, extra=["--machine", "etcd"])
+        self.assertIn("needs the state machine hashmap", self.assert_exits(self.start_lock("--break"), FAILED)[1])
 
 
 class ExpiryTest(ClusterTest):
