@@ -8,6 +8,7 @@
 #include "api/routes/query_watch.h"
 #include "api/submit/submit.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -144,10 +145,11 @@ void kv_stream_begin(struct request *request, const struct kv_dialect *dialect, 
         return;
     }
     char last_key[PAIR_KEY_SIZE_MAX];
+    /* A node that has applied no entry serves no stale stream, since its state would pass for an empty prefix. */
     struct key_watch watch = {.key = key,
                               .is_prefix = call->prefix,
                               .consistency = request->parameters.consistency,
-                              .min_index = request->parameters.min_index,
+                              .min_index = MAX(request->parameters.min_index, 1),
                               .wait = request->parameters.wait};
     if (!request->parameters.has_timeout) {
         watch.wait.timeout_ms = NODE_QUERY_WATCH_SILENT_MS;

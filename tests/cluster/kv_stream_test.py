@@ -110,6 +110,18 @@ class KvStreamTest(ClusterTest):
         name, data = stream.next()
         self.assertEqual((name, data["code"]), ("end", "forbidden"))
 
+    def test_node_that_has_applied_nothing_serves_no_stale_stream(self):
+        cluster = self.start("hashmap", 3)
+        node = cluster.nodes[0]
+        self.write(node, "PUT", "app/a", "1")
+        for member in cluster.nodes:
+            member.kill()
+        os.remove(os.path.join(node.directory, "floor"))  # A power failure can lose it, and with it the commit index.
+        node.start()
+        wait_for(node.status, "the restart")
+        name, data = self.open(node, "app/?prefix&watch&consistency=stale&timeout=1s").next()
+        self.assertEqual((name, data.get("code")), ("end", "timeout"))
+
     def test_restored_cluster_resets_the_copy(self):
         old = self.start("hashmap", 1)
         self.write(old.nodes[0], "PUT", "kept", "1")
