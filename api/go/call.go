@@ -88,8 +88,7 @@ func (c call) query(query any, stale bool, result any) (index uint64, err error)
 // read sends a request that changes nothing.
 func (c call) read(req *request, stale bool, result any) (index uint64, err error) {
 	if stale {
-		req.query += "&consistency=stale"
-		req.sendsMinIndex = true
+		req.allowStale()
 		c.queue = c.client.staleReads
 	}
 	resp, err := c.send(req, result)

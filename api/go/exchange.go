@@ -37,6 +37,12 @@ type request struct {
 	omitsTimeout   bool // whether the path lacks the parameter timeout
 }
 
+// allowStale lets a node serve the request from its own copy.
+func (r *request) allowStale() {
+	r.query += "&consistency=stale"
+	r.sendsMinIndex = true
+}
+
 // encodeQuery returns the query string of one attempt.
 func (r *request) encodeQuery(cl *cluster, a attempt) string {
 	query := r.query

@@ -35,6 +35,7 @@ var _ interface {
 	Lock(context.Context, string, func(context.Context, uint64) error, ...opt) error
 	Register(context.Context, string, any, ...opt) (*raftd.Registration, error)
 	Mirror(context.Context, string) (*raftd.Mirror, error)
+	MirrorWithOptions(context.Context, string, ...opt) (*raftd.Mirror, error)
 } = (*raftd.Client)(nil)
 
 var _ interface {

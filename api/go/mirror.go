@@ -21,9 +21,9 @@ type Mirror struct {
 	loaded chan struct{} // closed when the first state is complete
 	ended  chan struct{} // closed when the stream has ended
 
-	// The changes since the last complete state, in which nil deletes a key.
-	// Only the goroutine of the stream uses them.
-	pending map[string]*Entry
+	// Only the goroutine of the stream uses these.
+	pending  map[string]*Entry // the changes since the last complete state; nil deletes a key
+	upToDate bool              // the last status of the stream
 
 	mu        sync.RWMutex
 	entries   map[string]*Entry // nil until loaded
@@ -35,6 +35,18 @@ type Mirror struct {
 // Mirror returns a mirror of the keys with a prefix, once it has loaded them.
 // The context limits only the loading.
 func (c *Client) Mirror(ctx context.Context, prefix string) (*Mirror, error) {
+	return c.MirrorWithOptions(ctx, prefix)
+}
+
+// MirrorWithOptions is like [Client.Mirror].
+//
+// It takes the option [WithStale], with which the loading needs no majority.
+// The mirror then catches up as soon as there is one.
+func (c *Client) MirrorWithOptions(ctx context.Context, prefix string, opts ...Option) (*Mirror, error) {
+	o, err := parseOptions("MirrorWithOptions", opts, optionStale)
+	if err != nil {
+		return nil, err
+	}
 	if err := checkPrefix(prefix); err != nil {
 		return nil, err
 	}
@@ -54,6 +66,7 @@ func (c *Client) Mirror(ctx context.Context, prefix string) (*Mirror, error) {
 		changed: make(chan struct{}),
 	}
 	s := c.newKeyStream(prefix, true, m.apply, m.onStatus)
+	s.stale = o.stale
 	go func() {
 		defer c.tasks.Done()
 		m.end(s.run(following))
@@ -133,7 +146,7 @@ func (m *Mirror) Changed() <-chan struct{} {
 }
 
 // Connected reports whether the mirror follows a node. It is false while the
-// mirror reconnects, and after its end.
+// mirror reconnects, until a majority confirms a stale start, and after its end.
 func (m *Mirror) Connected() bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -169,7 +182,7 @@ func (m *Mirror) apply(event Event) error {
 func (m *Mirror) publish() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.connected = true
+	m.connected = m.upToDate
 	if m.entries == nil {
 		m.entries = make(map[string]*Entry, len(m.pending))
 		close(m.loaded)
@@ -191,6 +204,7 @@ func (m *Mirror) publish() {
 }
 
 func (m *Mirror) onStatus(err error) {
+	m.upToDate = err == nil
 	if err != nil {
 		m.mu.Lock()
 		defer m.mu.Unlock()

@@ -35,6 +35,10 @@ type stream struct {
 	deliver func(*message) error
 	status  func(error) // may be nil
 
+	// Whether the stream is stale until its first complete state. It then resumes
+	// as a linearizable one, since a node that is cut off would serve it forever.
+	stale bool
+
 	retry       retry
 	lastID      string
 	established bool // whether any connection has had an event
@@ -51,6 +55,9 @@ func (s *stream) run(ctx context.Context) error {
 		f, err := s.connect(a)
 		if err != nil {
 			return err
+		}
+		if f == nil {
+			continue
 		}
 		// The end of the context shows no fault of a node that has served the
 		// stream.
@@ -95,17 +102,22 @@ func (s *stream) report(err error) {
 }
 
 // connect delivers the events of one connection. It returns either the failure
-// of the connection, or an error that ends the stream.
+// of the connection, or an error that ends the stream, or neither at the end of
+// a stale start.
 func (s *stream) connect(a attempt) (*failure, error) {
 	// Even a node without a leader responds with 200 and comments, so the
 	// attempt's limit lasts until the first event.
 	a.silence = shorter(a.silence, maxSilence)
 	a.budget = newBudget(shorter(a.silence, a.budget.left()))
+	req := s.request
 	if s.resumes {
-		s.request.lastEventID = s.lastID
+		req.lastEventID = s.lastID
+	}
+	if s.stale {
+		req.allowStale()
 	}
 	cl := s.client.cluster.Load()
-	x, f := s.client.open(s.retry.scope, cl, &s.request, a)
+	x, f := s.client.open(s.retry.scope, cl, &req, a)
 	if f != nil {
 		return f, nil
 	}
@@ -125,7 +137,7 @@ func (s *stream) connect(a attempt) (*failure, error) {
 		}
 		if m.Index != nil {
 			cl.recordIndex(*m.Index)
-			if !upToDate {
+			if !upToDate && !s.stale {
 				upToDate = true
 				s.report(nil)
 			}
@@ -136,6 +148,10 @@ func (s *stream) connect(a attempt) (*failure, error) {
 		}
 		if err := s.deliver(m); err != nil {
 			return nil, err
+		}
+		if s.stale && m.Index != nil {
+			s.stale = false
+			return nil, nil
 		}
 	}
 }

@@ -67,8 +67,8 @@ export class Client {
   watch<T = any>(key: string, options?: ReadOptions): Watch<WatchEvent<T>>;
   /** Watches all keys with a prefix. */
   watchPrefix<T = any>(prefix: string, options?: ReadOptions): Watch<WatchEvent<T>>;
-  /** Loads all keys with a prefix, and keeps that copy up to date. The options apply only to the loading. */
-  mirror<T = any>(prefix: string, options?: CallOptions): Promise<Mirror<T>>;
+  /** Loads all keys with a prefix, and keeps that copy up to date. The options apply only to the loading: a `stale` one needs no majority. */
+  mirror<T = any>(prefix: string, options?: ReadOptions): Promise<Mirror<T>>;
 
   /**
    * Runs `block` while holding a lock, and returns its result. If the lock was lost meanwhile, throws `LockLost` after the block
@@ -255,7 +255,7 @@ export interface Watch<E> extends AsyncGenerator<E, void, void> {
 
 /** A live copy of a prefix. It may lag, but never shows part of a transaction. Once its token is revoked, reading it throws. */
 export interface Mirror<T = any> extends ReadonlyMap<string, T> {
-  /** False from a failure of the connection until the copy has caught up again. */
+  /** False from a failure of the connection, or a `stale` start, until the copy has caught up again. */
   readonly connected: boolean;
   /** Waits until the copy has all writes that were acknowledged before the call. */
   sync(options?: CallOptions): Promise<void>;

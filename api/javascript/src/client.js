@@ -154,9 +154,9 @@ export class Client {
     });
   }
 
-  /** @param {string} prefix @param {import("../raftd.js").CallOptions} options */
+  /** @param {string} prefix @param {import("../raftd.js").ReadOptions} options */
   async mirror(prefix, options = {}) {
-    checkOptions(options, CALL_OPTIONS);
+    checkOptions(options, READ_OPTIONS);
     return Mirror.load(this.#transport, checkPrefix(prefix), options);
   }
 

@@ -7,6 +7,7 @@ import { Stream } from "./stream.js";
 import { makeKeyTopic } from "./topics.js";
 
 /** @typedef {import("../raftd.js").CallOptions} CallOptions */
+/** @typedef {import("../raftd.js").ReadOptions} ReadOptions */
 /** @typedef {import("./transport.js").Transport} Transport */
 /** @typedef {{version: number}} Cursor The last version of the copy that one reader was notified of. */
 
@@ -20,13 +21,15 @@ export class Mirror {
   #wakeUp = new AbortController();
   /** The connection that delivered the last `synced`. */
   #generation = 0;
+  /** The last `synced` came from a stale read. */
+  #isStale = false;
   /** Counts the changes of the copy. The loading is the first, and `changed` does not report it. */
   #version = 0;
   #changedCursor = { version: 1 };
 
-  /** @param {Transport} transport @param {string} prefix @param {CallOptions} options */
-  static async load(transport, prefix, { timeoutMs = transport.timeoutMs, signal }) {
-    const mirror = new Mirror(transport, prefix);
+  /** @param {Transport} transport @param {string} prefix @param {ReadOptions} options */
+  static async load(transport, prefix, { consistency = "linearizable", timeoutMs = transport.timeoutMs, signal }) {
+    const mirror = new Mirror(transport, prefix, consistency);
     try {
       await mirror.#syncAfter(0, timeoutMs, signal);
       return mirror;
@@ -36,16 +39,17 @@ export class Mirror {
     }
   }
 
-  /** @param {Transport} transport @param {string} prefix */
-  constructor(transport, prefix) {
+  /** @param {Transport} transport @param {string} prefix @param {Required<ReadOptions>["consistency"]} consistency */
+  constructor(transport, prefix, consistency) {
     this.#timeoutMs = transport.timeoutMs;
     this.#scope = new Scope(transport.closed);
-    this.#stream = new Stream(transport, makeKeyTopic({ key: prefix, prefix: "true" }), { timeoutMs: Infinity, signal: this.#scope.signal });
+    const topic = makeKeyTopic({ key: prefix, prefix: "true" });
+    this.#stream = new Stream(transport, topic, { consistency, timeoutMs: Infinity, signal: this.#scope.signal });
     this.#followStream().catch((error) => this.#scope.abort(error));
   }
 
   get connected() {
-    return !this.#stream.error && !this.#scope.signal.aborted;
+    return !this.#isStale && !this.#stream.error && !this.#scope.signal.aborted;
   }
 
   /** @param {CallOptions} options */
@@ -99,6 +103,8 @@ export class Mirror {
       if (event.type === "reset") {
         pending = new Map(Array.from(this.#copy.keys(), (key) => [key, undefined]));
       } else if (event.type === "synced") {
+        this.#isStale = this.#stream.isStale;
+        this.#stream.endStaleReads(); // A node that is cut off would serve them forever.
         this.#publishChanges(pending);
         pending.clear();
       } else {

@@ -33,6 +33,7 @@ export function makeWatch(open) {
 export class Stream {
   #transport;
   #topic;
+  /** @type {import("../raftd.js").ReadOptions} */
   #options;
   #retry;
   #connection = new Scope();
@@ -66,6 +67,17 @@ export class Stream {
   /** Resumes on a new connection to the same node. */
   reconnect() {
     this.#connection.abort(RECONNECT);
+  }
+
+  get isStale() {
+    return this.#options.consistency === "stale";
+  }
+
+  /** Makes a stale stream resume as a linearizable one. */
+  endStaleReads() {
+    if (!this.isStale) return;
+    this.#options = { ...this.#options, consistency: "linearizable" };
+    this.reconnect();
   }
 
   /**

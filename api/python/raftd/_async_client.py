@@ -204,9 +204,9 @@ class AsyncClient:
         """Returns an iterator like that of `watch`, for all keys with this prefix."""
         return AsyncWatch(self._core.watch_prefix(prefix, consistency, timeout))
 
-    def mirror(self, prefix: str, *, timeout: float | None = None) -> Opening[AsyncMirror]:
-        """Loads all keys with this prefix, and returns a map that follows their changes."""
-        return Opening(_wrap_result(AsyncMirror, lambda: self._core.mirror(prefix, timeout)))
+    def mirror(self, prefix: str, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Opening[AsyncMirror]:
+        """Loads all keys with this prefix, and returns a map that follows their changes. With "stale", the loading needs no majority."""
+        return Opening(_wrap_result(AsyncMirror, lambda: self._core.mirror(prefix, consistency, timeout)))
 
     def lock(self, name: str, ttl: float = 10, wait: float | None = None, *, timeout: float | None = None) -> Opening[AsyncLock]:
         """Acquires a lock, and returns it for an `async with` block. It is neither reentrant nor fair.

@@ -175,9 +175,9 @@ class Client:
         """Returns an iterator like that of `watch`, for all keys with this prefix."""
         return Watch(self._core.watch_prefix(prefix, consistency, timeout))
 
-    def mirror(self, prefix: str, *, timeout: float | None = None) -> Mirror:
-        """Loads all keys with this prefix, and returns a map that follows their changes."""
-        return Mirror(run_blocking(self._core.mirror(prefix, timeout)))
+    def mirror(self, prefix: str, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Mirror:
+        """Loads all keys with this prefix, and returns a map that follows their changes. With "stale", the loading needs no majority."""
+        return Mirror(run_blocking(self._core.mirror(prefix, consistency, timeout)))
 
     def lock(self, name: str, ttl: float = 10, wait: float | None = None, *, timeout: float | None = None) -> Lock:
         """Acquires a lock, and returns it for a `with` block. It is neither reentrant nor fair.

@@ -89,9 +89,9 @@ class Core:
     def _create_stream(self, topic: Topic[E], consistency: Consistency, timeout: float | None) -> Stream[E]:
         return Stream(self.transport, topic, consistency=consistency, timeout=self.resolve_timeout(timeout))
 
-    async def mirror(self, prefix: str, timeout: float | None) -> Replica:
+    async def mirror(self, prefix: str, consistency: Consistency, timeout: float | None) -> Replica:
         timeout = self.resolve_timeout(timeout)
-        replica = Replica(Stream(self.transport, KeyTopic(check_prefix(prefix), prefix=True)), timeout)
+        replica = Replica(Stream(self.transport, KeyTopic(check_prefix(prefix), prefix=True), consistency=consistency), timeout)
         await replica.load()
         return replica
 

@@ -134,6 +134,7 @@ class Replica:
                 case Delete():
                     pending[event.key] = None
                 case Synced():
+                    self._stream.end_stale_reads()  # A node that is cut off would serve them forever.
                     self._publish(pending)
                     pending = {}
 
@@ -188,7 +189,7 @@ class _View(Mapping[str, Any]):
 
     @property
     def connected(self) -> bool:
-        """False while the mirror reconnects. It then keeps its last state."""
+        """False while the mirror reconnects, and until a majority confirms a stale start. It then keeps its last state."""
         return self._replica.connected
 
 

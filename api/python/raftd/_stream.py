@@ -74,6 +74,13 @@ class Stream(Generic[E]):
         if number == present:
             scope.cancel()
 
+    def end_stale_reads(self) -> None:
+        """Makes a stale stream resume as a linearizable one. Only the reader of the events may call it."""
+        if self._consistency == "stale":
+            self._consistency = "linearizable"
+            with self._reading:
+                self._disconnect()
+
     async def read_event(self) -> E | None:
         """Returns the next event, or None once closed. Raises Unavailable if the first exceeds the timeout, and at the deadline."""
         self.transport.raise_if_inherited()

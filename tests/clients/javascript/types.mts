@@ -15,7 +15,7 @@ export const left: number = 100 - (await db.add("used"));
 export const isLarge: boolean = (await db.add("used")) === 2n ** 60n;
 export const balances: number[] = await db.update(["a", "b"], ([a, b]) => [a - 1, b + 1], { default: 0 });
 await db.put("key", 1, { ifUnchanged: await db.entry("key") });
-for await (const names of (await db.mirror<string>("names/")).changes()) names.get("key")?.toUpperCase();
+for await (const names of (await db.mirror<string>("names/", { consistency: "stale" })).changes()) names.get("key")?.toUpperCase();
 for await (const { result } of db.watchQuery<string[]>({ op: "seats" }, { consistency: "stale" })) result.join();
 (await db.waitFor<string[]>({ op: "seats" }, { until: (seats) => seats.length, timeoutMs: 1000 })).result.join();
 export const readRefusalCode = (error: declared.Rejected): string | undefined => error.refusal?.code;

@@ -8,6 +8,12 @@ all others:
     ID query TIMEOUT JSON
     ID lock TTL NAME            acquires the lock, and releases it at once
 
+The driver of a library also has these calls:
+
+    ID hold TTL NAME                acquires the lock, and releases it once it is lost
+    ID mirror TIMEOUT CONSISTENCY   loads the driver's mirror of all keys
+    ID peek 0 KEY                   reads that mirror, and prints `ID ok CONNECTED VALUE`, such as `7 ok false 1`
+
 The driver first prints `ready`. When a call ends, it prints `ID ok`, `ID rejected DETAIL` if it had no effect, or else `ID failed DETAIL`.
 """
 
@@ -24,6 +30,7 @@ from harness import PROGRAM_DEADLINE, wait_for
 
 FOLDER = Path(__file__).parent / "drivers"
 CLIENTS = sorted(program.parent.name for program in FOLDER.glob("*/run"))
+LIBRARIES = [client for client in CLIENTS if client != "raftctl"]
 
 
 class Driver:
@@ -51,7 +58,7 @@ class Driver:
         assert self._started, "the driver has not started"
 
     def propose(self, command: object, timeout_ms: int | None = None) -> int:
-        """Starts a call and returns its ID, as `query` and `lock` do."""
+        """Starts a call and returns its ID, as the following methods do."""
         return self._start_call("propose", timeout_ms or self._timeout_ms, json.dumps(command))
 
     def query(self, query: object) -> int:
@@ -59,6 +66,15 @@ class Driver:
 
     def lock(self, name: str, ttl_ms: int) -> int:
         return self._start_call("lock", ttl_ms, name)
+
+    def hold(self, name: str, ttl_ms: int) -> int:
+        return self._start_call("hold", ttl_ms, name)
+
+    def mirror(self, consistency: str, timeout_ms: int | None = None) -> int:
+        return self._start_call("mirror", timeout_ms or self._timeout_ms, consistency)
+
+    def peek(self, key: str) -> int:
+        return self._start_call("peek", 0, key)
 
     def wait(self, call: int) -> str:
         """Returns the outcome of a call, with its detail."""

@@ -10,10 +10,13 @@ import (
 	"log"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"raftd"
 )
+
+var mirror atomic.Pointer[raftd.Mirror]
 
 func parseMilliseconds(text string) time.Duration {
 	d, err := time.ParseDuration(text + "ms")
@@ -23,18 +26,37 @@ func parseMilliseconds(text string) time.Duration {
 	return d
 }
 
-func runCall(db *raftd.Client, verb string, d time.Duration, argument string) error {
-	if verb == "lock" {
-		return db.Lock(context.Background(), argument, func(context.Context, uint64) error { return nil }, raftd.WithTTL(d))
-	}
+// runCall returns the outcome of a call, which counts if the error is nil.
+func runCall(db *raftd.Client, verb string, d time.Duration, argument string) (outcome string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
-	send := db.Query
-	if verb == "propose" {
-		send = db.Propose
+	switch verb {
+	case "lock", "hold":
+		err = db.Lock(context.Background(), argument, func(held context.Context, _ uint64) error {
+			if verb == "hold" {
+				<-held.Done()
+			}
+			return nil
+		}, raftd.WithTTL(d))
+	case "mirror":
+		var m *raftd.Mirror
+		if argument == "stale" {
+			m, err = db.MirrorWithOptions(ctx, "", raftd.WithStale())
+		} else {
+			m, err = db.Mirror(ctx, "")
+		}
+		mirror.Store(m)
+	case "peek":
+		connected := mirror.Load().Connected()
+		var value int
+		_, err = mirror.Load().Get(argument, &value)
+		return fmt.Sprint("ok ", connected, value), err
+	case "propose":
+		_, err = db.Propose(ctx, json.RawMessage(argument), nil)
+	default:
+		_, err = db.Query(ctx, json.RawMessage(argument), nil)
 	}
-	_, err := send(ctx, json.RawMessage(argument), nil)
-	return err
+	return "ok", err
 }
 
 func main() {
@@ -48,9 +70,9 @@ func main() {
 	for lines.Scan() {
 		words := strings.SplitN(lines.Text(), " ", 4)
 		go func() {
-			switch err := runCall(db, words[1], parseMilliseconds(words[2]), words[3]); {
+			switch outcome, err := runCall(db, words[1], parseMilliseconds(words[2]), words[3]); {
 			case err == nil:
-				fmt.Println(words[0], "ok")
+				fmt.Println(words[0], outcome)
 			case errors.Is(err, raftd.ErrRejected):
 				fmt.Println(words[0], "rejected", err)
 			default:

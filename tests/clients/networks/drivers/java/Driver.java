@@ -3,13 +3,17 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
+import raftd.HeldLock;
 import raftd.Json;
+import raftd.Mirror;
 import raftd.Option;
 import raftd.RaftdClient;
 import raftd.RejectedException;
 
 /** The driver of the client for Java. */
 final class Driver {
+    private static volatile Mirror mirror;
+
     private Driver() {}
 
     public static void main(String[] args) {
@@ -28,6 +32,17 @@ final class Driver {
         try {
             switch (verb) {
                 case "lock" -> db.lock(argument, Option.ttl(duration)).close();
+                case "hold" -> {
+                    try (HeldLock lock = db.lock(argument, Option.ttl(duration))) {
+                        lock.lost().toCompletableFuture().join();
+                    }
+                }
+                case "mirror" -> mirror = argument.equals("stale")
+                        ? db.mirror("", Option.stale(), Option.timeout(duration))
+                        : db.mirror("", Option.timeout(duration));
+                case "peek" -> {
+                    return "ok " + mirror.isConnected() + " " + mirror.get(argument, Integer.class).orElseThrow();
+                }
                 case "propose" -> db.propose(Json.parse(argument), Option.timeout(duration));
                 default -> db.query(Json.parse(argument), Option.timeout(duration));
             }

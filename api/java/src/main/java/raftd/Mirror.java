@@ -35,17 +35,19 @@ public final class Mirror implements AutoCloseable {
     private long version; // Guarded by lock.
     private RejectedException end; // Guarded by lock.
 
-    private Mirror(Transport transport, String prefix) {
+    private Mirror(Transport transport, String prefix, Duration timeout) {
         this.transport = transport;
         scope = transport.scope().newChild();
-        subscription = new Subscription<>(transport, scope, new KeyTopic(prefix, true), transport.timeout());
+        subscription = new Subscription<>(transport, scope, new KeyTopic(prefix, true), timeout);
     }
 
     /** Loads the keys in the caller's thread, and returns a mirror that follows them in its own. */
-    static Mirror load(Transport transport, String prefix) {
-        Mirror mirror = new Mirror(transport, prefix);
+    static Mirror load(Transport transport, String prefix, Options options) {
+        Mirror mirror = new Mirror(transport, prefix, options.timeout());
         try {
+            mirror.subscription.setStale(options.isStale());
             mirror.publish(mirror.readChanges());
+            mirror.subscription.setStale(false); // A node that is cut off would serve a stale stream forever.
             mirror.subscription.removeDeadline();
             mirror.thread = transport.tasks().run(() -> transport.tasks().start("mirror", mirror::follow));
             return mirror;
@@ -128,7 +130,7 @@ public final class Mirror implements AutoCloseable {
     /**
      * Returns whether the mirror follows a node.
      *
-     * @return false while the mirror reconnects, and after its end
+     * @return false while the mirror reconnects, until a majority confirms a stale start, and after its end
      */
     public boolean isConnected() {
         return subscription.isConnected();

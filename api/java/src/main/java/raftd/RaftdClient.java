@@ -335,7 +335,18 @@ public final class RaftdClient implements AutoCloseable {
      * @return the mirror, which runs until it or the client is closed
      */
     public Mirror mirror(String prefix) {
-        return Mirror.load(transport, Arguments.checkPrefix(prefix));
+        return mirror(prefix, new Option[0]);
+    }
+
+    /**
+     * Returns a {@linkplain #mirror(String) mirror}. The options apply only to the loading.
+     *
+     * @param prefix the prefix, which may be empty
+     * @param options {@link Option#stale}, with which the loading needs no majority
+     * @return the mirror, which runs until it or the client is closed
+     */
+    public Mirror mirror(String prefix, Option... options) {
+        return Mirror.load(transport, Arguments.checkPrefix(prefix), parse("mirror", options, STALE));
     }
 
     /**

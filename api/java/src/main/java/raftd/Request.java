@@ -17,6 +17,7 @@ final class Request {
     private Stopwatch firstAttempt; // The first that may have applied a write, or null.
     private String lastEventId;
     private boolean sendsMinIndex; // Whether the result must include all that the client has seen.
+    private boolean isStale;
     private boolean isList;
     private boolean sendsTimeout = true;
     private boolean keepsConnection = true;
@@ -35,16 +36,13 @@ final class Request {
     }
 
     static Request query(String query, boolean stale) {
-        Request request = new Request("/v1/query", stale ? "consistency=stale" : "", query);
-        request.sendsMinIndex = stale;
-        return request;
+        return new Request("/v1/query", "", query).withStale(stale);
     }
 
     /** Returns a read of all keys with a prefix. */
     static Request list(String prefix, boolean stale) {
         String parameters = "key=" + URLEncoder.encode(prefix, UTF_8) + "&prefix&whole";
-        Request request = new Request("/v1/kv/", stale ? parameters + "&consistency=stale" : parameters, null);
-        request.sendsMinIndex = stale;
+        Request request = new Request("/v1/kv/", parameters, null).withStale(stale);
         request.isList = true;
         return request;
     }
@@ -78,6 +76,12 @@ final class Request {
     /** Returns true if a text is printable ASCII, so that it cannot end its header. */
     static boolean fitsHeader(String value) {
         return value.chars().allMatch(c -> c >= ' ' && c <= '~');
+    }
+
+    /** Sets whether a node may serve this read from its own copy, and returns it. */
+    Request withStale(boolean stale) {
+        isStale = stale;
+        return this;
     }
 
     /** Returns the idempotency key, or null. */
@@ -132,7 +136,10 @@ final class Request {
         if (!parameters.isEmpty()) {
             joined.add(parameters);
         }
-        if (sendsMinIndex && cluster.index() > 0) {
+        if (isStale) {
+            joined.add("consistency=stale");
+        }
+        if ((sendsMinIndex || isStale) && cluster.index() > 0) {
             joined.add("min_index=" + cluster.index());
         }
         if (sendsTimeout) {

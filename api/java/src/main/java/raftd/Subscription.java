@@ -24,6 +24,7 @@ final class Subscription<T> {
     private final Retry retry;
     private final OutageLog log;
     private String lastId;
+    private boolean isStale;
     private boolean isEstablished; // Whether any connection has had an event.
     private Stream stream; // Null between two connections.
     private volatile Exchange upToDate; // The last exchange that has delivered a complete state.
@@ -40,6 +41,14 @@ final class Subscription<T> {
     /** Lets the subscription reconnect for as long as it takes. */
     void removeDeadline() {
         retry.removeDeadline();
+    }
+
+    /** Sets whether a node may serve the stream from its own copy. After a change, it resumes on a new connection. */
+    void setStale(boolean stale) {
+        if (stale != isStale) {
+            isStale = stale;
+            disconnect();
+        }
     }
 
     /** Returns true if the present connection has delivered a complete state. */
@@ -68,10 +77,16 @@ final class Subscription<T> {
                     return item.get();
                 }
             } catch (Failure failure) {
-                stream.exchange.close();
-                stream = null;
+                disconnect();
                 prepareNextConnection(failure);
             }
+        }
+    }
+
+    private void disconnect() {
+        if (stream != null) {
+            stream.exchange.close();
+            stream = null;
         }
     }
 
@@ -111,7 +126,7 @@ final class Subscription<T> {
         }
 
         void open() throws Failure {
-            exchange.send(topic.newRequest(lastId), cluster);
+            exchange.send(topic.newRequest(lastId).withStale(isStale), cluster);
             reader = new EventReader(exchange.stream(this::readLimit));
         }
 
