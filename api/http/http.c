@@ -206,6 +206,9 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, con
         }
         if (request->stage == REQUEST_BODY) {
             connections_await(connection, connections_time_for(request->head.body_bytes));
+        } else if (request->stage == REQUEST_WAITING) { /* Otherwise the library would go on to read the body. */
+            connections_set_no_deadline(connection);
+            connections_suspend(connection);
         }
         return request->gone ? MHD_NO : MHD_YES;
     case REQUEST_BODY:

@@ -393,11 +393,14 @@ void request_check_head(struct request *request, const char *method, bool comple
         refuse(request, PROBLEM_BAD_REQUEST, ambiguity);
     }
     if (request->refused && (ambiguity != NULL || !can_wait(request))) {
-        if (request->who.must_catch_up && request->problem.code == PROBLEM_NOT_FOUND) { /* It could reveal a name. */
-            (void)credentials_reject(&request->api->credentials, CREDENTIAL_IN_DOUBT, "token", &request->problem);
-        }
         request->unread = true;
-        answer_problem(request, &request->problem);
+        if (request->who.must_catch_up && ambiguity == NULL) { /* A wrong token comes first: a 404 could reveal a name. */
+            catch_up_join(&request->api->catch_up, &request->catch_up, on_tokens_current, request);
+            request->stage = REQUEST_WORKING;
+            request_wait(request, nullptr, nullptr);
+        } else {
+            answer_problem(request, &request->problem);
+        }
         return;
     }
     if (request->who.must_catch_up) {

@@ -90,7 +90,8 @@ struct request {
 /* Begins a request; `raw` is the target as it was received. api/http/http.c and api/grpc/http_stream.c call this and the
  * following functions. */
 void request_target(struct request *request, const char *raw);
-/* Checks `request->head`, which the caller has filled in. `complete_target` is false if a NUL has truncated the target. */
+/* Checks `request->head`, which the caller has filled in. `complete_target` is false if a NUL has truncated the target.
+ * The caller reads the body only in REQUEST_BODY. In REQUEST_WAITING, a rejection follows once the token is checked. */
 void request_check_head(struct request *request, const char *method, bool complete_target, bool needs_host);
 /* Adds a part of the body. Returns false if the connection must be closed. */
 bool request_data(struct request *request, const char *bytes, size_t size);

@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import itertools
 import json
 import re
 import time
@@ -180,6 +181,19 @@ class NewTokenTest(TokensCase):
         exchange.send(b"w" * 70000)
         self.assertEqual(get_status(exchange), 401)
         self.assertEqual(self.leader.ask("GET", "/v1/kv/k").body[:1], b"v")
+
+    def test_an_invalid_request_with_a_large_body_waits_for_the_verdict_too(self):
+        self.start(1)
+        token = self.issue(role="admin")
+        for method, path, size, status in (("POST", "/v1/propose?timeout=x", 100000, 400), ("DELETE", "/v1/members/nameless", 100000, 404),
+                                           ("PUT", "/v1/kv/k", 5000000, 413)):
+            for kind, (sent, expected) in itertools.product((Http1, Http2), ((NEVER_ISSUED, 401), (token, status))):
+                with self.subTest(path=path, kind=kind, expected=expected):
+                    connection = kind(self.leader.port, None)
+                    self.addCleanup(connection.socket.close)
+                    length = [("content-length", str(size))] if kind is Http2 else []
+                    exchange = connection.start(method, path, [("authorization", f"Bearer {sent}"), *length], b"w" * size, withhold=True)
+                    self.assertEqual(get_status(exchange), expected)
 
 
 class EndTest(TokensCase):

@@ -146,10 +146,7 @@ class PermissionsTest(AuditChecks, LimitedChecks, OperationChecks, ServiceChecks
             sent = client.send(call, transport, node, pair or call.draw(self.random, fixture, node), odd=True, odd_path=odd_path)
             requests.append(sent)
             if not allowed and not odd_path:
-                sent.wait_for_response()
-                # A token that may be new is judged after a read index. An invalid request with a long body cannot wait for that.
-                if not (UNISSUED_TOKEN in sent.head and sent.exchange.status() == 400):
-                    self.assert_denied(client, sent)
+                self.assert_denied(client, sent)
             elif not allowed or not (call.blocks or call.streams):
                 sent.wait_for_response()
             else:
