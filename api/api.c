@@ -115,7 +115,9 @@ static bool open_listeners(struct api *api, struct acceptor_options *acceptor, s
         api->listeners[0] = (struct listener){.kind = LISTENER_ALL, .tls = options->tls != NULL};
         snprintf(api->listeners[0].host, sizeof api->listeners[0].host, "%s", options->listen_host);
         acceptor->listening[0] =
-            listen_open(options->listen_host, options->listen_port, &api->listeners[0].port, out_message);
+            options->listen_socket != 0
+                ? listen_duplicate(options->listen_socket, &api->listeners[0].port, out_message)
+                : listen_open(options->listen_host, options->listen_port, &api->listeners[0].port, out_message);
         api->listeners[0].is_local = acceptor->listening[0] >= 0 && listen_is_local(acceptor->listening[0]);
         return acceptor->listening[0] >= 0;
     }

@@ -20,6 +20,7 @@ struct login_uses;
 struct api_options {
     const char *listen_host; /* As in --listen: an address or a name; "" and "*" are not accepted. */
     uint16_t listen_port;
+    int listen_socket;                /* Already listens at that address; api_create duplicates it. 0: none. */
     const struct listener *listeners; /* Separate ports, which replace the one above. */
     size_t listener_count;
     const char *initial_cluster;  /* NAME=URL, separated by commas; may be NULL. */

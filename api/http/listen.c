@@ -1,6 +1,7 @@
 #include "api/http/listen.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -94,6 +95,15 @@ int listen_open(const char *host, uint16_t port, uint16_t *out_port, struct stor
     }
     *out_port = port_of(descriptor);
     return descriptor;
+}
+
+int listen_duplicate(int descriptor, uint16_t *out_port, struct storage_message *out_message) {
+    *out_port = port_of(descriptor);
+    const int duplicate = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+    if (duplicate < 0) {
+        snprintf(out_message->text, sizeof out_message->text, "cannot listen on port %u: %s", *out_port, reason(errno));
+    }
+    return duplicate;
 }
 
 bool listen_is_local(int descriptor) {

@@ -13,6 +13,9 @@
  * `out_port`, or returns -1 and sets `out_message`. */
 int listen_open(const char *host, uint16_t port, uint16_t *out_port, struct storage_message *out_message);
 
+/* Duplicates a descriptor from listen_open. Returns as that does. */
+int listen_duplicate(int descriptor, uint16_t *out_port, struct storage_message *out_message);
+
 /* Returns true if the socket is bound to a loopback address. */
 bool listen_is_local(int descriptor);
 

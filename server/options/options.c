@@ -79,9 +79,9 @@ static bool read_value(const struct option *option, const struct given *given, s
         *(uint32_t *)field = (uint32_t)number;
         return true;
     case OPTION_ADDRESS:
-        return option_value_address(text, field) ||
+        return option_value_host_port(text, 0, field) ||
                fail_value(option, given, out_message,
-                          "HOST:PORT, like 127.0.0.1:8001 or [::1]:8001, with a port from 1 to 65535");
+                          "HOST:PORT, like 127.0.0.1:8001 or [::1]:8001, with a port from 0 to 65535");
     case OPTION_URL:
         return members_url_read(text, strlen(text), field) ||
                fail_value(option, given, out_message, "a URL like http://node1:8001 (no path)");
@@ -236,6 +236,31 @@ static bool settle_discover(const struct given *given, struct options *options, 
     return true;
 }
 
+/* Formats this node's URL from its listen address, with `port`. */
+static void derive_url(const struct options *options, uint16_t port, char out_url[MEMBERS_URL_SIZE]) {
+    struct options_address address = options->listen;
+    address.port = port;
+    /* While the cluster changes over, a node keeps the URL that the others know until it is given another one. */
+    url_of_address(&address, options->tls_cert != nullptr && !options->tls_optional, out_url);
+}
+
+/* Returns false if the system is to choose the port, but other options need it in advance. */
+static bool check_free_port(const struct given *given, const struct options *options, struct options_message *out_message) {
+    static const char *const conflicts[] = {"cluster", "join", "discover", "advertise"};
+    if (!options_need_free_port(options)) {
+        return true;
+    }
+    for (size_t i = 0; i < sizeof conflicts / sizeof conflicts[0]; i++) {
+        if (given_for(given, conflicts[i])->text != nullptr) {
+            return fail(out_message, OPTIONS_FREE_PORT_RULE ", so it cannot be used with --%s: choose a port",
+                        conflicts[i]);
+        }
+    }
+    return !option_value_wildcard(options->listen.host) ||
+           fail(out_message, "--listen with port 0 needs an address that the node can advertise, like 127.0.0.1:0, not %s",
+                options->listen.host);
+}
+
 /* Sets this node's URL from --advertise, from --cluster, or else from the listen address. If the first two are both given,
  * they must agree. */
 static bool settle_advertise(const struct given *given, struct options *options, struct options_message *out_message) {
@@ -283,8 +308,8 @@ static bool settle_advertise(const struct given *given, struct options *options,
                         "--listen %s is not an address that other nodes can reach: add --advertise (or --cluster)",
                         options->listen.host);
         }
-        /* While the cluster changes over, a node keeps the URL that the others know until it is given another one. */
-        url_of_address(&options->listen, options->tls_cert != NULL && !options->tls_optional, options->advertise_url);
+        /* Until options_set_port, the longest port stands in for port 0, so that the final URL is valid too. */
+        derive_url(options, options->listen.port != 0 ? options->listen.port : UINT16_MAX, options->advertise_url);
         if (!members_url_valid(options->advertise_url, strlen(options->advertise_url))) {
             return fail(out_message, "--listen %s is not an address that other nodes can reach: add --advertise",
                         options->listen.host);
@@ -373,7 +398,8 @@ static bool settle(const struct given *given, struct options *options, struct op
     if (options->discover == NULL && given_for(given, "expect")->text != NULL) {
         return fail(out_message, "--expect needs --discover");
     }
-    if (!(options->discover != NULL ? settle_discover : settle_advertise)(given, options, out_message)) {
+    if (!check_free_port(given, options, out_message) ||
+        !(options->discover != NULL ? settle_discover : settle_advertise)(given, options, out_message)) {
         return false;
     }
     if (!plain_links_check(options, out_message)) {
@@ -386,7 +412,7 @@ static bool settle(const struct given *given, struct options *options, struct op
         (given_for(given, "backup-every")->text != NULL || given_for(given, "backup-keep")->text != NULL)) {
         return fail(out_message, "--backup-every and --backup-keep need --backup-dir");
     }
-    if (options->client_url[0] == '\0') {
+    if (options->client_url[0] == '\0' && !options_need_free_port(options)) {
         memcpy(options->client_url, options->advertise_url, sizeof options->client_url);
     }
     if (options->election_timeout_ms < 2 * options->heartbeat_ms) {
@@ -550,6 +576,16 @@ enum options_end options_read_few(const char *usage, const char *const *argument
         return OPTIONS_WRONG;
     }
     return wrong == NULL ? OPTIONS_RUN : OPTIONS_HELP;
+}
+
+void options_set_port(struct options *options, uint16_t port) {
+    assert(options_need_free_port(options) && options->cluster.count == 1);
+    options->listen.port = port;
+    derive_url(options, port, options->advertise_url);
+    memcpy(options->cluster.list[0].url, options->advertise_url, MEMBERS_URL_SIZE);
+    if (options->client_url[0] == '\0') {
+        memcpy(options->client_url, options->advertise_url, MEMBERS_URL_SIZE);
+    }
 }
 
 void options_clear(struct options *options) {

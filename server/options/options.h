@@ -22,7 +22,7 @@ enum { OPTIONS_HOST_SIZE = 256 /* Bytes of a host with its NUL. */, OPTIONS_MESS
 
 struct options_address {
     char host[OPTIONS_HOST_SIZE]; /* A name or an address; an IPv6 address without brackets. */
-    uint16_t port;                /* 1..65535. */
+    uint16_t port;                /* 0: the system chooses one. */
 };
 
 /* The TLS settings of the client and metrics listeners, or of the peer listeners. All texts are owned; NULL: not given. */
@@ -72,6 +72,7 @@ struct options_member {
 struct options {
     uint64_t id; /* 0: not given, with --discover; the data directory or chance decides. */
     struct options_address listen;
+    int listen_socket; /* Derived: bound in advance for port 0, and borrowed during the start; 0: none. */
     struct options_ports ports;
     struct options_member member;
     char advertise_url[MEMBERS_URL_SIZE]; /* Empty: not given, with --discover (server/bootstrap/discover_self.h). So is
@@ -140,6 +141,8 @@ enum options_end options_read(const char *const *arguments, const char *const *e
  * `preset`, which the caller clears in any case. */
 enum options_end options_read_onto(struct options *preset, const char *const *arguments, const char *const *environment,
                                    struct options *out_options, struct options_message *out_message);
+/* Replaces port 0 with the port that the system has chosen, and sets this node's URLs. They must not be used before. */
+void options_set_port(struct options *options, uint16_t port);
 void options_clear(struct options *options);
 
 /* The command line of a subcommand (server/base/command_line.h). `usage` is its name and what it takes, as in "health
@@ -148,6 +151,13 @@ enum options_end options_read_few(const char *usage, const char *const *argument
                                   size_t count, const char **out_word, struct options_message *out_message);
 
 #define OPTIONS_USERS_RULE "Its users need etcd's options (`raftd etcd`) and no token file"
+
+#define OPTIONS_FREE_PORT_RULE "--listen with port 0 gives a cluster of one a new URL at each start"
+
+/* Returns true if --listen has port 0, and options_set_port has not replaced it yet. */
+static inline bool options_need_free_port(const struct options *options) {
+    return options->listen.port == 0 && options->ports.count == 0;
+}
 
 static inline bool options_follow_etcd(const struct options *options) {
     return options->member.name != NULL;

@@ -12,7 +12,7 @@ const struct option options_table[] = {
     {"id", "N", "1", "--name", true, OPTION_NUMBER, FIELD(id), 1, RAFT_NUMBER_MAX,
      "this node's number, unique in the cluster"},
     {"listen", "HOST:PORT", "127.0.0.1:8001", "--listen-client-urls", true, OPTION_ADDRESS, FIELD(listen), 0, 0,
-     "the address to listen on; one port serves clients, other nodes and the web page"},
+     "the address to listen on; one port serves clients, other nodes and the web page; port 0 takes a free one"},
     {"advertise", "URL", NULL, "--initial-advertise-peer-urls", true, OPTION_URL, FIELD(advertise_url), 0, 0,
      "where other nodes reach this node (its URL in --cluster, else the address of --listen)"},
     {"client-url", "URL", NULL, "--advertise-client-urls", true, OPTION_URL, FIELD(client_url), 0, 0,

@@ -121,6 +121,11 @@ static bool read_recorded_urls(const char *data_dir, struct local_node *local) {
            members_url_read(probe_url, strlen(probe_url), local->probe_base);
 }
 
+static bool has_port_zero(const char *listen) {
+    struct options_address address;
+    return option_value_host_port(listen, 0, &address) && address.port == 0;
+}
+
 bool local_node_read(const char *name, const char *url, const char *const *environment, struct local_node *out_local,
                      struct options_message *out_message) {
     const char *listen = command_line_setting(environment, "RAFTD_LISTEN", COMMAND_LINE_WORD);
@@ -137,6 +142,11 @@ bool local_node_read(const char *name, const char *url, const char *const *envir
         }
     } else if (data_dir != NULL && read_recorded_urls(data_dir, out_local)) {
         return true;
+    } else if (listen != nullptr && has_port_zero(listen)) {
+        return fail(out_message,
+                    "%s: RAFTD_LISTEN has port 0: give the node's URL, or set RAFTD_DATA_DIR to the directory "
+                    "of a node that has started",
+                    name);
     } else if (!listen_to_url(listen == NULL ? "127.0.0.1:8001" : listen, out_local->tls_cert != NULL, out_local->base)) {
         return fail(out_message, "RAFTD_LISTEN: '%.200s' is not HOST:PORT", listen);
     }

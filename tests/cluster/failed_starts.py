@@ -11,7 +11,8 @@ UNSEEN = {
     "the response of another node": "another member has restored an older file",
     "the state machine cannot load or replay the data": r"the log was applied by version|no checkpoint of that state can be loaded|"
                                                         r"cannot apply the entry|: the snapshot of index \d+ .*this version of the state machine",
-    "whether the node may create a cluster, or has the wrong one": "run `raftd init|a cluster of its own. To enter|directory has other data",
+    "whether the node may create a cluster, or has the wrong one": "run `raftd init|a cluster of its own. To enter|directory has other data|"
+                                                                   "cluster has several members",
     "the disk is full, or fails": "No space left on device|made to fail: ",
 }
 

@@ -76,6 +76,14 @@ def free_ports(count):
         return [our_ports().take() for _ in range(count)]
 
 
+def has_ipv6():
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+        return True
+    except OSError:
+        return False
+
+
 def wait_for(condition, what, seconds=DEADLINE):
     """Asks until the condition's answer is true, and answers it. Errors of a node that is not there count as not yet."""
     end = time.monotonic() + seconds

@@ -2,24 +2,15 @@
 
 import os
 import re
-import socket
 import ssl
 import unittest
 
 from credentials import context_with
-from harness import RAFTD, wait_for
+from harness import RAFTD, has_ipv6, wait_for
 from kubeadm import RSA, Authority, KubeadmTest, encode, request, run
 from permissions.transports import Http1, Http2
 
 ADMIN_TOKEN = "admin-0123456789abcdef"
-
-
-def has_ipv6():
-    try:
-        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
-        return True
-    except OSError:
-        return False
 
 
 class HandshakeTest(KubeadmTest):

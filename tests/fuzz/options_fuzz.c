@@ -40,7 +40,12 @@ static void check_self(const struct options *options) {
             "both a list and a cluster to join, or neither");
 }
 
-static void check_taken(const struct options *options) {
+static void check_taken(const struct options *parsed) {
+    struct options bound = *parsed;
+    if (options_need_free_port(&bound)) {
+        options_set_port(&bound, UINT16_MAX);
+    }
+    const struct options *options = &bound;
     check_self(options);
     require(options->id <= RAFT_NUMBER_MAX, "an id out of range");
     require(options->listen.port != 0 && options->listen.host[0] != '\0', "nowhere to listen");

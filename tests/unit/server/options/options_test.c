@@ -269,13 +269,39 @@ START_TEST(help_and_version_are_told_apart) {
 }
 END_TEST
 
+START_TEST(the_chosen_port_replaces_port_zero) {
+    struct options options = good("--listen [::1]:0", "");
+    ck_assert(options_need_free_port(&options));
+    options_set_port(&options, 4711);
+    ck_assert(!options_need_free_port(&options));
+    ck_assert_str_eq(options.advertise_url, "http://[::1]:4711");
+    ck_assert_str_eq(options.client_url, "http://[::1]:4711");
+    ck_assert_str_eq(options.cluster.list[0].url, "http://[::1]:4711");
+    options_clear(&options);
+
+    options = good("--listen localhost:0 --client-url https://proxy --tls-cert c --tls-key k", "");
+    options_set_port(&options, 4711);
+    ck_assert_str_eq(options.advertise_url, "https://localhost:4711");
+    ck_assert_str_eq(options.client_url, "https://proxy");
+    options_clear(&options);
+}
+END_TEST
+
+START_TEST(port_zero_excludes_options_that_need_the_port) {
+    wrong("--listen 127.0.0.1:0 --id 1 --cluster 1=http://127.0.0.1:1,2=http://127.0.0.1:2", "", "used with --cluster");
+    wrong("--id 2 --join http://127.0.0.1:1", "RAFTD_LISTEN=127.0.0.1:0", "used with --join");
+    wrong("--listen 127.0.0.1:0 --discover localhost:1 --expect 3", "", "used with --discover");
+    wrong("--listen 127.0.0.1:0 --advertise http://127.0.0.1:1", "", "used with --advertise");
+    wrong("--listen 0.0.0.0:0 --insecure", "", "like 127.0.0.1:0, not 0.0.0.0");
+}
+END_TEST
+
 START_TEST(numbers_out_of_range_are_refused) {
     wrong("--id 0", "", "--id: '0' is not a number from 1 to 9007199254740991");
     wrong("--id 9007199254740992", "", "--id");
     wrong("--id x", "", "'x'");
     wrong("", "RAFTD_ID=0", "RAFTD_ID: '0'");
-    wrong("--listen 127.0.0.1:0", "", "port from 1 to 65535");
-    wrong("--listen 127.0.0.1:65536", "", "port from 1 to 65535");
+    wrong("--listen 127.0.0.1:65536", "", "port from 0 to 65535");
     wrong("--max-connections 0", "", "--max-connections");
     wrong("--snapshot-entries 0", "", "--snapshot-entries");
     wrong("--snapshot-entries 1000000001", "", "--snapshot-entries");
@@ -635,6 +661,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_empty_variable_counts_as_absent);
     tcase_add_test(tcase, values_may_follow_an_equals_sign_and_lists_may_be_repeated);
     tcase_add_test(tcase, help_and_version_are_told_apart);
+    tcase_add_test(tcase, the_chosen_port_replaces_port_zero);
+    tcase_add_test(tcase, port_zero_excludes_options_that_need_the_port);
     tcase_add_test(tcase, numbers_out_of_range_are_refused);
     tcase_add_test(tcase, durations_are_checked_at_their_edges);
     tcase_add_test(tcase, backups_have_a_place);
