@@ -1,13 +1,16 @@
 """Mirrors and locks of the client libraries. These scenarios mostly wait, so all libraries run each at once, on one cluster."""
 
+import subprocess
 import unittest
 from collections.abc import Callable
+from pathlib import Path
 
 from driver import LIBRARIES, Driver
-from harness import PROGRAM_DEADLINE, wait_for
+from harness import PROGRAM_DEADLINE, RAFTD, wait_for
 from node_logs import LoggedTest
 from rig import Rig
 
+RAFTCTL = Path(RAFTD).with_name("raftctl")
 TIMEOUT_MS = 60_000
 
 
@@ -91,6 +94,47 @@ class StaleMirrorTest(LibrariesTest):
         self.rig.nodes[self.leader].thaw()
         self.wait_confirmed(2)
         self.assertEqual(self.read(self.lagging), 1)
+
+
+class BrokenLockTest(LibrariesTest):
+    TTL_MS = 9000
+
+    def read(self, key: str) -> dict:
+        return self.rig.nodes[0].query({"op": "get", "key": key, "meta": True}).json()["result"]
+
+    def start_break(self, name: str) -> subprocess.Popen:
+        breaker = subprocess.Popen([RAFTCTL, "--endpoints", self.rig.urls[0], "lock", "--break", name], stdout=subprocess.DEVNULL)
+        self.addCleanup(breaker.wait)
+        self.addCleanup(breaker.kill)
+        return breaker
+
+    def test_holder_loses_the_lock_and_the_next_waits_for_its_expiry(self) -> None:
+        self.start_rig(1)
+        self.start_drivers(self.rig.proxied)
+        holders = {name: driver.hold(name, self.TTL_MS) for name, driver in self.drivers.items()}
+        for name, driver in self.drivers.items():
+            wait_for(lambda: self.read(name)["found"], f"{name} holds its lock")
+            driver.hold(name, self.TTL_MS)
+            wait_for(lambda: self.rig.requests(f"key={name}&"), f"{name} waits for its lock")
+        before = {name: self.read(name) for name in LIBRARIES}
+        breakers = [self.start_break(name) for name in LIBRARIES]
+
+        taken_ms: dict[str, int] = {}  # The cluster's time when each lock was first seen with its next holder.
+
+        def are_taken() -> bool:
+            for name in before.keys() - taken_ms.keys():
+                if (lock := self.read(name))["found"] and lock["value"] not in (before[name]["value"], {"broken": True}):
+                    taken_ms[name] = lock["now_ms"]
+            return len(taken_ms) == len(before)
+
+        wait_for(are_taken, "each lock has its next holder", PROGRAM_DEADLINE)
+        self.assertEqual([breaker.wait(PROGRAM_DEADLINE) for breaker in breakers], [0] * len(breakers))
+        for name, driver in self.drivers.items():
+            with self.subTest(name):
+                self.assertRegex(driver.wait(holders[name]), "^failed .*another client has changed it")
+                self.assertGreaterEqual(taken_ms[name], before[name]["expires_ms"])
+                creations = [request for request in self.rig.requests('"absent"') if f'"{name}"' in request["body"]]
+                self.assertIn(len(creations), range(3, 10))  # The waiter does not spin.
 
 
 if __name__ == "__main__":
