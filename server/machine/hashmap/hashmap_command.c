@@ -117,7 +117,8 @@ static enum machine_verdict read_revert(const struct operation *operation, struc
                                 "revert needs either \"before\", a log index, or \"before_ms\", milliseconds since 1970, "
                                 "written in digits alone");
     }
-    if (!is_flag(operation, OPERATION_DRY_RUN)) {
+    if (operation_has(operation, OPERATION_DRY_RUN) && !out_revert->dry_run &&
+        json_type(operation->members[OPERATION_DRY_RUN]) != JSON_FALSE) { /* Unlike in is_flag, null must not write. */
         return operation_refuse(why, "\"dry_run\" must be true or false");
     }
     if (!operation_is_set(operation, OPERATION_EXCEPT)) {

@@ -206,6 +206,8 @@ START_TEST(an_unclear_command_is_explained) {
         {REVERT(KEY("k"), "\"before\":\"2\""), "digits alone"},
         {REVERT(KEY("k"), "\"before_ms\":-1"), "digits alone"},
         {REVERT(KEY("k"), "\"before\":2,\"dry_run\":1"), "true or false"},
+        {REVERT(KEY("k"), "\"before\":2,\"dry_run\":null"), "true or false"},
+        {REVERT(KEY("k"), "\"before\":2,\"dry_run\":\"true\""), "true or false"},
         {REVERT(KEY("k"), "\"before\":2,\"dryrun\":true"), "revert has no \"dryrun\""},
         {REVERT(KEY("k"), "\"before\":2,\"dry_run\":true,\"dry_run\":false"), "twice"},
         {REVERT(KEY("k") "," PREFIX("k"), "\"before\":2"), "revert has no \"prefix\""},
