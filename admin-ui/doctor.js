@@ -23,9 +23,9 @@ const linksShown = 5;
 const machineMembers = ["halted_at", "rebuilding", "service_down", "suspended", "machine_failures", "repairs",
     "checkpoint_preferred_at", "checkpoint_ignored_at", "timer_error", "shared_process"];
 const tones = { problem: "bad", warning: "warn", hint: "idle" };
-// The evidence of these findings quotes a program or a path, so its numbers are not formatted.
+// The evidence of these findings quotes a program, a path or folders of keys, so its numbers are not formatted.
 const quoting = ["halted", "service_down", "machine_failed", "timer_fails", "timer_refused", "shared_process",
-    "operation_fails", "mixed_sources", "backup_failed", "files_deleted", "files_repaired"];
+    "operation_fails", "mixed_sources", "backup_failed", "files_deleted", "files_repaired", "state_full", "state_nearly_full"];
 
 export class DoctorPanel {
     constructor() {

@@ -299,6 +299,7 @@ void api_destroy(struct api *api) {
         credentials_clear(&api->credentials);
         members_status_end_all(api);
         drift_metrics_destroy(api->drift_metrics);
+        free(api->largest_folders);
         peer_hosts_destroy(api->peer_hosts);
         if (api->extension_state != NULL) {
             api->options.extension_api->destroy(api->extension_state);

@@ -23,6 +23,7 @@
 
 struct acceptor;
 struct drift_metrics;
+struct largest_folders;
 struct grpc;
 struct http;
 
@@ -68,6 +69,7 @@ struct api {
     struct troubles troubles;
     raft_index sampled_commit_index;                        /* The cluster's commit index at the last sample; 0: unknown. */
     struct drift_metrics *drift_metrics;                    /* Owned; NULL until the node is scraped as the leader. */
+    struct largest_folders *largest_folders;                /* Owned; NULL until the doctor needs them. */
     struct members_live *members_live;                      /* Owned; NULL while no client watches the cluster. */
     struct members_status *statuses[API_STATUS_ROUNDS_MAX]; /* Owned; the rounds in progress; NULL: free. */
     struct members_status *next_status;                     /* Owned; waits for a free slot in `statuses`; NULL: none. */

@@ -5,6 +5,7 @@
 #include "server/base/duration.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
+#include "server/base/text.h"
 #include "server/json/base64.h"
 #include "server/machine/hashmap/hashmap.h"
 
@@ -39,6 +40,10 @@ static bool read_watch(struct json_span text, struct kv_call *call) {
 
 static bool read_history(struct json_span text, struct kv_call *call) {
     return read_flag(text, &call->history);
+}
+
+static bool read_usage(struct json_span text, struct kv_call *call) {
+    return read_flag(text, &call->usage);
 }
 
 static bool read_whole(struct json_span text, struct kv_call *call) {
@@ -78,6 +83,23 @@ static bool read_after_base64(struct json_span text, struct kv_call *call) {
     return valid;
 }
 
+static bool read_cursor(struct json_span text, struct kv_call *call) {
+    if (text.size % 2 != 0 || text.size / 2 > sizeof call->after) {
+        return false;
+    }
+    call->has_cursor = true;
+    call->after_size = text.size / 2;
+    for (size_t i = 0; i < call->after_size; i++) {
+        const int high = text_hex_digit(text.data[2 * i]);
+        const int low = text_hex_digit(text.data[(2 * i) + 1]);
+        if (high < 0 || low < 0) {
+            return false;
+        }
+        call->after[i] = (char)((high * 16) + low);
+    }
+    return true;
+}
+
 #define FOR(method) (1U << KV_##method)
 #define FLAG        "stand alone, or be true or false in lower case"
 
@@ -92,6 +114,8 @@ static const struct parameter {
     {"all", FOR(DELETE), read_all, FLAG},
     {"watch", FOR(GET), read_watch, FLAG},
     {"history", FOR(GET), read_history, FLAG},
+    {"usage", FOR(GET), read_usage, FLAG},
+    {"cursor", FOR(GET), read_cursor, "be the cursor of the previous page"},
     {"whole", FOR(GET), read_whole, FLAG},
     {"first", FOR(GET), read_first, "be a number from 1 on"},
     {"meta", FOR(GET), read_meta, FLAG},
@@ -122,8 +146,8 @@ static const struct {
 
 static bool reject_unknown(enum kv_method method, const struct target_pair *pair, struct problem *out_problem) {
     static const char *const known[] = {
-        [KV_GET] = "GET takes prefix, history, whole, first, limit, after, watch, meta, wait, consistency, min_index, "
-                   "pretty, timeout and forward",
+        [KV_GET] = "GET takes prefix, history, whole, first, limit, after, usage, cursor, watch, meta, wait, "
+                   "consistency, min_index, pretty, timeout and forward",
         [KV_PUT] = "PUT takes ttl, session, seq, trace, pretty, timeout and forward; the value is the body",
         [KV_DELETE] = "DELETE takes prefix, all, session, seq, trace, pretty, timeout and forward"};
     const char *advice = known[method];
@@ -223,6 +247,23 @@ static const char *find_history_conflict(const struct target *target, const stru
     return call->condition.kind != KV_ALWAYS ? "If-Match does not apply to a history" : nullptr;
 }
 
+/* Like find_conflict, for the parameters of the usage. */
+static const char *find_usage_conflict(const struct target *target, const struct head *head, const struct kv_call *call) {
+    if (!call->usage) {
+        return call->has_cursor ? "the parameter cursor needs the parameter usage; a list takes after" : nullptr;
+    }
+    if (!call->prefix) {
+        return "the parameter usage needs the parameter prefix";
+    }
+    if (call->history || call->whole || call->has_after || has_own_limit(target)) {
+        return "the parameter usage takes no history, whole, limit or after; read its pages with cursor";
+    }
+    if (call->watch || target_has(target, "wait") || head->if_match.count > 0 || head->if_none_match.count > 0) {
+        return "the usage has no ETag, and takes no watch, wait, If-Match or If-None-Match";
+    }
+    return nullptr;
+}
+
 /* Returns the reason why the parts of the request do not fit together, or NULL. */
 static const char *find_conflict(enum kv_method method, const struct target *target, const struct kv_call *call) {
     bool pages = call->has_after || has_own_limit(target);
@@ -278,6 +319,7 @@ bool kv_call_parse(enum kv_method method, const struct target *target, unsigned 
     out_call->key = kv_call_key(target);
     const char *invalid = kv_condition_parse(head, method != KV_GET, &out_call->condition);
     const char *conflict = invalid == nullptr && out_call->history ? find_history_conflict(target, out_call) : invalid;
+    conflict = conflict != NULL ? conflict : find_usage_conflict(target, head, out_call);
     conflict = conflict != NULL ? conflict : find_conflict(method, target, out_call);
     conflict = conflict != NULL ? conflict : find_list_conflict(target, head, out_call);
     if (conflict != NULL) {

@@ -16,11 +16,13 @@ struct kv_call {
     bool all;
     bool watch;
     bool history;
+    bool usage;
     bool whole;      /* The list has all keys, in place of one page. */
     bool meta;       /* A watch or a whole list shows when keys expire. */
     uint64_t first;  /* A whole list ends after so many keys; 0: it has no limit. */
     uint64_t ttl_ms; /* 0 if the key does not expire. */
     bool has_after;
+    bool has_cursor; /* `after` has the decoded cursor of a page of `usage`. */
     size_t after_size;
     char after[PAIR_KEY_SIZE_MAX]; /* The key after which a list starts, or the position in a history; decoded. */
     struct kv_condition condition;

@@ -4,6 +4,7 @@
 #include "api/http/indent.h"
 #include "api/kv/list.h"
 #include "api/kv/stream.h"
+#include "api/kv/usage.h"
 #include "api/routes/propose.h"
 #include "api/routes/query.h"
 #include "api/submit/submit.h"
@@ -448,9 +449,11 @@ static void handle_request(struct request *request, enum kv_method method,
                     request->api->options.machine->name);
     } else if (kv_call_parse(method, &request->target, request->route->parameters, &request->head, &call, &problem) &&
                check_key(dialect, call.key, call.prefix ? "the prefix" : "the key", &problem) &&
-               check_key(dialect, (struct json_span){call.after, call.after_size}, "after", &problem)) {
+               (!call.has_after ||
+                check_key(dialect, (struct json_span){call.after, call.after_size}, "after", &problem))) {
         (call.watch     ? kv_stream_begin
          : call.whole   ? kv_list_begin
+         : call.usage   ? kv_usage_begin
          : call.history ? read_history
                         : serve)(request, dialect, &call);
         return;

@@ -179,7 +179,8 @@ static struct node_query make_query(const struct request *request, struct buffer
 static void start_query(struct request *request, struct buffer *body, struct json_span query) {
     struct problem problem;
     const struct query_format *format = request->format;
-    const struct machine_keys key = {.extent = MACHINE_KEY, .key = query.data, .key_size = query.size};
+    const struct machine_keys key = {
+        .extent = format->is_prefix ? MACHINE_PREFIX : MACHINE_KEY, .key = query.data, .key_size = query.size};
     const struct api_read read = {.query = make_query(request, body, format->reads_state ? (struct json_span){0} : query),
                                   .keys = format->reads_state ? &key : NULL,
                                   .metrics = request_is_probe(request) ? SUBMISSION_PROBE : SUBMISSION_COUNTED,

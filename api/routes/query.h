@@ -34,6 +34,7 @@ struct query_format {
     /* The functions read node_machine_state, and the result has no bytes. There is no body, and the query is the one key
      * that they read. Not for a request that waits. */
     bool reads_state;
+    bool is_prefix; /* With `reads_state`: the functions read all keys that begin with the query. */
 };
 
 /* Returns true if a GET request waits for its result to change. */

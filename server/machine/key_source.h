@@ -47,6 +47,8 @@ struct key_source {
     const struct cow_tree *(*tree)(const void *state);
     /* Decodes a pair of the state's tree, or of an earlier version of that tree. */
     struct key_entry (*decode)(const void *state, const struct pair *pair);
+    /* Returns the bytes that a pair adds to the size of the state. */
+    uint64_t (*count_bytes)(const struct pair *pair);
 };
 
 /* Returns the time left for struct key_entry. A key that is overdue exists until an entry expires it. */

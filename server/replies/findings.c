@@ -59,9 +59,13 @@ static void print_steps(const cJSON *steps, int indent, FILE *out) {
     }
 }
 
-/* Prints the cause and the cure. */
+/* Prints the cause and the cure. For the quota, the cause includes the evidence, which names the data to delete. */
 static void print_short_finding(const cJSON *finding, FILE *out) {
     print_problem(finding, out);
+    if (has_code(finding, "state_full") || has_code(finding, "state_nearly_full")) {
+        fprintf(out, "\n%*s", SHORT_INDENT, "");
+        response_json_print(response_json_text(finding, "evidence"), out);
+    }
     fprintf(out, "\n%*s", SHORT_INDENT, "");
     print_steps(response_json_array(finding, "steps"), SHORT_INDENT, out);
 }

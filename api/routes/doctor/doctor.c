@@ -3,12 +3,16 @@
 #include "api/http/answer.h"
 #include "api/routes/doctor/checkup.h"
 #include "api/http/http.h"
+#include "api/http/user_access.h"
+#include "api/routes/doctor/largest_folders.h"
 #include "api/routes/node_requests.h"
 #include "api/routes/status.h"
+#include "api/submit/submit.h"
 
 #include "server/replies/response_json.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
+#include "server/base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,6 +68,8 @@ struct visit {
     size_t time;               /* The round: 0 or 1. */
     struct node_requests *ask; /* Owned; the requests of that round. */
     struct checkup checkup;
+    struct checkup_findings *findings; /* Owned; NULL until the rounds are over. */
+    uint64_t search_end_ms;            /* The time at which it stops searching for the largest folders. */
 };
 
 /* -- The response -- */
@@ -107,12 +113,12 @@ static void write_finding(const struct checkup_finding *finding, bool wants_step
 static void finish(struct visit *visit) {
     visit->request->api->doctors--;
     node_requests_destroy(visit->ask);
+    free(visit->findings);
     free(visit);
 }
 
 static void tell(struct visit *visit) {
-    struct checkup_findings *findings = memory_alloc(sizeof *findings);
-    checkup_judge(&visit->checkup, findings);
+    const struct checkup_findings *findings = visit->findings;
     struct json_writer writer = {0};
     json_write_object_begin(&writer);
     json_write_member_uint64(&writer, "node", visit->checkup.self);
@@ -126,9 +132,93 @@ static void tell(struct visit *visit) {
     }
     json_write_array_end(&writer);
     json_write_object_end(&writer);
-    free(findings);
     answer_written(visit->request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
     finish(visit);
+}
+
+/* -- The largest folders -- */
+
+static constexpr uint32_t SEARCH_MS = 1000; /* The time that one request spends on the search, at most. */
+static constexpr char DU_HINT[] = "; raftctl du shows the size of each folder";
+
+/* Returns the finding about the quota, or nullptr. */
+static struct checkup_finding *find_quota_finding(struct checkup_findings *findings) {
+    for (struct checkup_finding *found = findings->list; found < findings->list + findings->count; found++) {
+        if (strcmp(found->code, finding_state_full.code) == 0 || strcmp(found->code, finding_state_nearly_full.code) == 0) {
+            return found;
+        }
+    }
+    return nullptr;
+}
+
+/* Returns true if the client is still an admin, or if the node needs no credentials. */
+static bool may_see_folders(const struct request *request) {
+    if (request->api->options.tokens == nullptr && !user_access_is_on(request->api)) {
+        return true;
+    }
+    return request->who.role == TOKENS_ADMIN && request->who.lapse == PROBLEM_NONE;
+}
+
+/* The names are users' text. So they go only into the evidence, and only after the advice has rewritten that. */
+static void respond_with_folders(struct visit *visit) {
+    char *evidence = find_quota_finding(visit->findings)->evidence;
+    if (may_see_folders(visit->request)) {
+        largest_folders_append(visit->request->api->largest_folders, evidence, CHECKUP_TEXT_SIZE - strlen(DU_HINT));
+    }
+    text_append(evidence, CHECKUP_TEXT_SIZE, "%s", DU_HINT);
+    tell(visit);
+}
+
+static void continue_search(struct visit *visit);
+
+static void on_state_readable(void *context, const struct node_query_response *response) {
+    struct visit *visit = context;
+    const struct api *api = visit->request->api;
+    if (response->problem.code != PROBLEM_NONE) {
+        respond_with_folders(visit);
+        return;
+    }
+    largest_folders_advance(api->largest_folders, api->options.key_source, node_machine_state(api->node));
+    continue_search(visit);
+}
+
+/* Each page is a read of this node's own state, so the search needs no leader, and yields like other reads. */
+static void continue_search(struct visit *visit) {
+    const struct api *api = visit->request->api;
+    if (api->largest_folders->is_done || api->now_ms >= visit->search_end_ms) {
+        respond_with_folders(visit);
+        return;
+    }
+    struct submission *submission = api_prepare_submission(visit->request);
+    submission->wait.timeout_ms = (uint32_t)(visit->search_end_ms - api->now_ms);
+    const struct api_read read = {.query = {.consistency = NODE_STALE, .catch_up = NODE_CATCH_UP_NONE},
+                                  .metrics = SUBMISSION_UNCOUNTED,
+                                  .done = on_state_readable,
+                                  .context = visit};
+    struct problem problem;
+    (void)api_read(submission, read, &problem); /* It names no keys, so it cannot fail. */
+}
+
+/* Judges the checkup, and responds. Near the quota, it first searches for the largest folders. */
+static void conclude_visit(struct visit *visit) {
+    struct api *api = visit->request->api;
+    visit->findings = memory_alloc(sizeof *visit->findings);
+    checkup_judge(&visit->checkup, visit->findings);
+    if (api->options.key_source == nullptr || find_quota_finding(visit->findings) == nullptr) {
+        tell(visit);
+        return;
+    }
+    if (!may_see_folders(visit->request)) {
+        respond_with_folders(visit);
+        return;
+    }
+    if (api->largest_folders == nullptr) {
+        api->largest_folders = memory_zalloc(sizeof *api->largest_folders);
+    }
+    const struct checkup_node *self = checkup_find(&visit->checkup, visit->checkup.self);
+    largest_folders_refresh(api->largest_folders, api->now_ms, self->state_bytes);
+    visit->search_end_ms = api->now_ms + SEARCH_MS;
+    continue_search(visit);
 }
 
 /* -- Requests to the members -- */
@@ -202,7 +292,7 @@ static void on_round_done(void *context) {
     node_requests_destroy(visit->ask);
     visit->ask = NULL;
     if (visit->time == 1) {
-        tell(visit);
+        conclude_visit(visit);
     } else {
         request_wait_due(visit->request, again);
         http_set_due(visit->request, next_ms > now_ms ? next_ms - now_ms : 0);
@@ -210,6 +300,10 @@ static void on_round_done(void *context) {
 }
 
 static void undo(struct request *request) {
+    const struct visit *visit = request->state;
+    if (visit->findings != NULL) {
+        api_cancel_submission(request);
+    }
     finish(request->state);
 }
 
@@ -363,9 +457,8 @@ void doctor_handle(struct request *request) {
     visit->request = request;
     visit->begun_ms = api->now_ms;
     start_round(visit);
-    if (visit->ask->pending > 0) {
-        request_wait(request, undo, visit);
-    } else {
-        tell(visit);
+    request_wait(request, undo, visit);
+    if (visit->ask->pending == 0) {
+        conclude_visit(visit);
     }
 }

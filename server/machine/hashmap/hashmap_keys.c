@@ -334,4 +334,9 @@ static struct key_entry decode_pair(const void *state, const struct pair *pair) 
                               .at_ms = hashmap_is_timer(pair) ? hashmap_timer_ms(pair) : 0};
 }
 
-const struct key_source hashmap_key_source = {.observe = set_observer, .tree = get_tree, .decode = decode_pair};
+static uint64_t count_pair_bytes(const struct pair *pair) {
+    return hashmap_key_bytes(pair->key_size, pair->value_size);
+}
+
+const struct key_source hashmap_key_source = {
+    .observe = set_observer, .tree = get_tree, .decode = decode_pair, .count_bytes = count_pair_bytes};
