@@ -22,6 +22,7 @@ import distant
 import expiry
 import flame
 import gateway
+import du
 import go
 import goals
 import grpc
@@ -292,6 +293,9 @@ class Cells(unittest.TestCase):
             url = lists.start_node(release, 2000, stack)
             for client in "python", "raftctl":
                 self.assertEqual([len(seconds) for seconds in lists.measure(client, [release] * 2, [url] * 2, 2000, 1)], [1, 1])
+
+    def test_du_is_timed(self):
+        self.assertEqual([len(rounds) for rounds in du.measure("100 folders", 20000, 1).values()], [1, 1])
 
     def test_the_leaders_event_loop_is_measured(self):
         table = leader.format_table(leader.measure(1, 0.5))

@@ -47,8 +47,9 @@ def by_key(**parameters):
 
 # The effect "term" leaves the cluster without a leader.
 ROUTES = {
-    "GET /v1/kv/{key}": [Use("read", None, by_key(**dict.fromkeys(names, "")), reveals=True)
-                         for names in (["watch"], [], ["prefix"], ["prefix", "watch"], ["prefix", "whole"])],
+    "GET /v1/kv/{key}": [*(Use("read", None, by_key(**dict.fromkeys(names, "")), reveals=True)
+                           for names in (["watch"], [], ["prefix"], ["prefix", "watch"], ["prefix", "whole"])),
+                         Use("read", None, by_key(prefix="", usage=""))],
     "PUT /v1/kv/{key}": [Use("write", "state"), Use("write", "state", by_key(ttl=f"{TTL_S}s"))],
     "DELETE /v1/kv/{key}": [Use("write", "state"), Use("write", "state", by_key(prefix=""))],
 
