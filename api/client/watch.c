@@ -99,7 +99,8 @@ static void follow(struct watch *watch, struct nodes_entry *node) {
                               .header = watch->query_path != NULL && watch->sse.id[0] == '\0' ? NULL : header,
                               .cluster = watch->cluster,
                               .takes_timeout = watch->on_key_event != NULL, /* Limits the wait for the first read. */
-                              .silence_ms = RAFTCLIENT_SILENCE_MS,
+                              .silence_ms =
+                                  client->watch_silence_ms != 0 ? client->watch_silence_ms : RAFTCLIENT_SILENCE_MS,
                               .sink = sink,
                               .sink_context = watch};
     uint64_t begun = clock_ms();

@@ -1,10 +1,13 @@
 #include "api/raftctl/process.h"
 
+#include "api/client/clock.h"
 #include "server/base/end_by_signal.h"
 #include "server/base/memory.h"
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -104,9 +107,7 @@ bool descendants_have_shell(pid_t group) {
     return found;
 }
 
-/* Sends the signal `number` to all descendants; 0 sends none. Skips zombies and the process `except`, which may be 0.
- * Returns the number of descendants that were not skipped. */
-static size_t descendants_signal(int number, pid_t except) {
+size_t descendants_signal(int number, pid_t except) {
     struct processes all = read_processes();
     size_t found = partition_descendants(&all), count = 0;
     for (size_t i = 0; i < found; i++) {
@@ -143,6 +144,16 @@ static sigset_t child_signals(void) {
     return set;
 }
 
+sigset_t child_ending_signals(void) {
+    sigset_t set = child_signals();
+    for (size_t i = 0; i < FORWARDED_COUNT; i++) {
+        if (!forwarded[i].for_all) {
+            sigdelset(&set, forwarded[i].number);
+        }
+    }
+    return set;
+}
+
 static sigset_t watched_signals(void) {
     sigset_t set = child_signals();
     sigaddset(&set, SIGCHLD);
@@ -150,7 +161,50 @@ static sigset_t watched_signals(void) {
     return set;
 }
 
-_Noreturn static void exec_program(const char *const *arguments, pid_t parent, pid_t group, const sigset_t *mask) {
+fd_set child_list_descriptors(void) {
+    fd_set descriptors = {};
+    for (int descriptor = 0; descriptor < FD_SETSIZE; descriptor++) {
+        if (fcntl(descriptor, F_GETFD) == 0) {
+            FD_SET(descriptor, &descriptors);
+        }
+    }
+    return descriptors;
+}
+
+/* Does what execvpe does, except that it passes no file to a shell. Returns only on failure, and sets errno. */
+static void exec_from_path(char *const *arguments, char *const *environment) {
+    if (arguments[0][0] == '\0' || strchr(arguments[0], '/') != nullptr) {
+        execve(arguments[0], arguments, environment);
+        return;
+    }
+    const char *variable = getenv("PATH");
+    int error = ENOENT;
+    for (const char *at = variable != nullptr ? variable : "/bin:/usr/bin";; at++) {
+        char file[PATH_MAX];
+        const int size = (int)strcspn(at, ":");
+        if (snprintf(file, sizeof file, "%.*s%s%s", size, at, size > 0 ? "/" : "", arguments[0]) < (int)sizeof file) {
+            execve(file, arguments, environment);
+            error = errno == ENOENT || errno == ENOTDIR ? error : errno;
+        }
+        at += size;
+        if (*at == '\0' || (error != ENOENT && error != EACCES)) {
+            errno = error;
+            return;
+        }
+    }
+}
+
+static void exec_with_setting(char *const *arguments, const struct child_setting *setting) {
+    for (int descriptor = 0; descriptor < FD_SETSIZE; descriptor++) {
+        if (!FD_ISSET(descriptor, &setting->descriptors)) {
+            close(descriptor); /* libcurl opens descriptors without O_CLOEXEC. */
+        }
+    }
+    exec_from_path(arguments, setting->environment);
+}
+
+_Noreturn static void exec_program(const char *const *arguments, pid_t parent, pid_t group, const sigset_t *mask,
+                                   const struct child_setting *setting) {
     setpgid(0, group);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) {
@@ -158,13 +212,23 @@ _Noreturn static void exec_program(const char *const *arguments, pid_t parent, p
     }
     signal(SIGPIPE, SIG_DFL);
     sigprocmask(SIG_SETMASK, mask, NULL);
-    execvp(arguments[0], (char *const *)(uintptr_t)arguments);
+    char *const *words = (char *const *)(uintptr_t)arguments;
+    if (setting != nullptr) {
+        exec_with_setting(words, setting);
+    } else {
+        execvp(words[0], words);
+    }
     int code = errno == ENOENT ? CHILD_NOT_FOUND : CHILD_CANNOT_BE_RUN;
     fprintf(stderr, "raftctl: %s cannot be run: %s\n", arguments[0], strerror(errno));
     _exit(code);
 }
 
 void child_start(struct child *child, const char *const *arguments, pid_t group, const sigset_t *mask) {
+    child_start_with(child, arguments, group, mask, nullptr);
+}
+
+void child_start_with(struct child *child, const char *const *arguments, pid_t group, const sigset_t *mask,
+                      const struct child_setting *setting) {
     sigset_t set = watched_signals();
     pid_t self = getpid();
     *child = (struct child){0};
@@ -173,7 +237,7 @@ void child_start(struct child *child, const char *const *arguments, pid_t group,
     fflush(NULL);
     child->id = fork();
     if (child->id == 0) {
-        exec_program(arguments, self, group, mask);
+        exec_program(arguments, self, group, mask, setting);
     }
     if (child->id < 0) {
         fprintf(stderr, "raftctl: cannot start a process: %s\n", strerror(errno));
@@ -212,17 +276,25 @@ static void forward_signal(const struct child *child, int number) {
     }
 }
 
-void child_wait(struct child *child, uint64_t wait_ms) {
+/* Records and forwards one signal. Returns false if none arrives in time. */
+static bool receive_signal(struct child *child, uint64_t wait_ms) {
     const struct timespec wait = {.tv_sec = (time_t)(wait_ms / 1000), .tv_nsec = (long)(wait_ms % 1000) * 1000000};
-    sigset_t set = watched_signals();
+    const sigset_t set = watched_signals();
+    siginfo_t info;
+    const int number = sigtimedwait(&set, &info, &wait);
+    child->was_told_to_end = child->was_told_to_end || number == SIGTERM || number == SIGINT;
+    if (number > 0 && info.si_code != SI_QUEUE) { /* The program has a queued signal already, from the terminal. */
+        forward_signal(child, number);
+    }
+    return number > 0;
+}
+
+void child_wait(struct child *child, uint64_t wait_ms) {
     reap_children(child);
     if (!child_is_running(child)) {
         return;
     }
-    int number = sigtimedwait(&set, NULL, &wait);
-    if (number > 0) {
-        forward_signal(child, number);
-    }
+    receive_signal(child, wait_ms);
     reap_children(child);
 }
 
@@ -237,8 +309,28 @@ void child_signal(const struct child *child, int signal) {
     descendants_signal(signal, child->id);
 }
 
+void child_terminate(const struct child *child) {
+    child_signal(child, SIGTERM);
+    child_signal(child, SIGCONT); /* A stopped process would not handle SIGTERM. */
+}
+
+void child_end(struct child *child) {
+    constexpr uint64_t poll_ms = 100;
+    const uint64_t kill_ms = clock_ms() + CHILD_GRACE_MS;
+    child->is_being_ended = true;
+    child_terminate(child);
+    while (child_is_running(child)) {
+        if (clock_ms() >= kill_ms) {
+            child_signal(child, SIGKILL);
+        }
+        child_wait(child, poll_ms);
+    }
+    while (receive_signal(child, 0)) {
+    }
+}
+
 bool child_is_running(const struct child *child) {
-    return !child->ended || (WIFSIGNALED(child->status) && descendants_signal(0, child->id) > 0);
+    return !child->ended || ((child->is_being_ended || WIFSIGNALED(child->status)) && descendants_signal(0, child->id) > 0);
 }
 
 /* -- The background process -- */
@@ -248,7 +340,7 @@ enum { POLL_MS = 10 };
 /* Runs the work in the forked process. Renames the process, so that it survives to clean up if the user kills every
  * "raftctl". Reports a SIGKILL of the work as an exit code, because the parent takes that signal to mean that this process
  * was killed. */
-_Noreturn static void run_work(background_work work, void *context, const struct background *background) {
+_Noreturn static void run_work(const char *name, background_work work, void *context, const struct background *background) {
     sigset_t stopping;
     sigemptyset(&stopping);
     sigaddset(&stopping, SIGTSTP);
@@ -257,7 +349,7 @@ _Noreturn static void run_work(background_work work, void *context, const struct
     sigaddset(&stopping, SIGALRM);
     sigprocmask(SIG_BLOCK, &stopping, NULL);
     setpgid(0, 0);
-    prctl(PR_SET_NAME, "lock-keeper");
+    prctl(PR_SET_NAME, name);
     prctl(PR_SET_PDEATHSIG, SIGALRM);
     int status = work(context, background);
     fflush(NULL);
@@ -272,14 +364,23 @@ static int wait_and_forward_signals(pid_t id, const sigset_t *signals) {
     int status = 0;
     for (pid_t ended; (ended = waitpid(-1, &status, WNOHANG)) != id;) {
         siginfo_t info;
-        if (ended == 0 && sigwaitinfo(signals, &info) > 0 && info.si_signo != SIGCHLD && info.si_code != SI_KERNEL) {
+        if (ended != 0 || sigwaitinfo(signals, &info) < 0 || info.si_signo == SIGCHLD) {
+            continue;
+        }
+        if (info.si_code != SI_KERNEL) {
             kill(id, info.si_signo);
+        } else if (info.si_signo == SIGINT) {
+            sigqueue(id, SIGINT, (union sigval){});
         }
     }
     return status;
 }
 
 int background_run(background_work work, void *context, int if_killed) {
+    return background_run_as("lock-keeper", work, context, if_killed);
+}
+
+int background_run_as(const char *name, background_work work, void *context, int if_killed) {
     struct background background = {
         .foreground = getpid(), .group = getpgrp(), .had_shell = descendants_have_shell(getpgrp())};
     sigset_t signals = child_signals();
@@ -289,7 +390,7 @@ int background_run(background_work work, void *context, int if_killed) {
     fflush(NULL);
     pid_t id = fork();
     if (id == 0) {
-        run_work(work, context, &background);
+        run_work(name, work, context, &background);
     }
     if (id < 0) {
         fprintf(stderr, "raftctl: cannot start a process: %s\n", strerror(errno));
@@ -303,7 +404,7 @@ int background_run(background_work work, void *context, int if_killed) {
         poll(NULL, 0, POLL_MS);
     }
     if (WTERMSIG(status) == SIGKILL) {
-        fprintf(stderr, "raftctl: lock-keeper, which supervises the command, was killed, so the command is terminated\n");
+        fprintf(stderr, "raftctl: %s, which supervises the command, was killed, so the command is terminated\n", name);
         return if_killed;
     }
     end_by_signal(WTERMSIG(status));
@@ -311,4 +412,15 @@ int background_run(background_work work, void *context, int if_killed) {
 
 bool background_is_orphaned(const struct background *background) {
     return getppid() != background->foreground;
+}
+
+void background_continue_orphans(const struct background *background, const struct child *child) {
+    if (child->stopped_by == 0 || (!background->had_shell && child->stopped_by == SIGSTOP) ||
+        descendants_have_shell(background->group)) {
+        return;
+    }
+    if (background->had_shell || child->stopped_by != SIGTSTP) {
+        kill(-background->group, SIGHUP);
+    }
+    kill(-background->group, SIGCONT);
 }

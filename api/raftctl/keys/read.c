@@ -3,6 +3,7 @@
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/keys/request.h"
 #include "api/raftctl/keys/spool.h"
+#include "api/raftctl/keys/to_file.h"
 #include "server/json/utf8.h"
 #include "server/machine/btree/cow_cursor.h"
 
@@ -112,20 +113,12 @@ static void print_bytes(struct json_span value, bool is_raw) {
 
 static int print_one_key(const struct ctl *ctl, const struct request_path *path) {
     const struct options *options = ctl->options;
-    struct call call = {.method = "GET", .path = path->text, .header = options->json ? "Accept: application/json" : NULL};
-    const struct raftclient_answer *response = request_send(ctl, &call);
-    int code = request_judge(ctl, response);
+    struct entry entry = {};
+    int code = request_judge(ctl, request_read_key(ctl, path, options->json ? "Accept: application/json" : NULL, &entry));
     if (code != CTL_DONE) {
         return code;
     }
-    const struct exchange_answer *exchange = &ctl->client->exchange;
-    struct entry entry = {.key = json_span_of(options->arguments[0]),
-                          .value = {response->body, response->body_size},
-                          .is_json = exchange->is_json,
-                          .modified = exchange->etag};
-    if (exchange->node == 0 || (entry.is_json && !json_scan(response->body, response->body_size, &entry.value, NULL))) {
-        return reject_response(response);
-    }
+    entry.key = json_span_of(options->arguments[0]);
     if (options->json) {
         output_print_json(NULL, &entry);
     } else {
@@ -223,7 +216,13 @@ int get_run(struct ctl *ctl) {
     if (options->raw && (options->prefix || options->watch || options->json)) {
         return ctl_wrong("--raw prints one value, so it excludes --prefix, --watch and --output json");
     }
-    return read_keys(ctl, options->prefix);
+    if (options->then != nullptr && options->to_file == nullptr) {
+        return ctl_wrong("--then runs a command after a file has changed, so it needs --to");
+    }
+    if (options->to_file != nullptr && (options->prefix || options->raw || options->json)) {
+        return ctl_wrong("--to writes the exact value of one key, so it excludes --prefix, --raw and --output json");
+    }
+    return options->to_file != nullptr ? to_file_run(ctl) : read_keys(ctl, options->prefix);
 }
 
 int ls_run(struct ctl *ctl) {

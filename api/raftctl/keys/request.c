@@ -156,6 +156,24 @@ const struct raftclient_answer *request_send(const struct ctl *ctl, struct call 
     return call_run(ctl->client, call);
 }
 
+const struct raftclient_answer *request_read_key(const struct ctl *ctl, const struct request_path *path, const char *header,
+                                                 struct entry *out_entry) {
+    struct call call = {.method = "GET", .path = path->text, .header = header};
+    const struct raftclient_answer *response = request_send(ctl, &call);
+    if (response->outcome != RAFTCLIENT_DONE) {
+        return response;
+    }
+    const struct exchange_answer *exchange = &ctl->client->exchange;
+    *out_entry = (struct entry){
+        .value = {response->body, response->body_size}, .is_json = exchange->is_json, .modified = exchange->etag};
+    if (exchange->node == 0 ||
+        (exchange->is_json && !json_scan(response->body, response->body_size, &out_entry->value, nullptr))) {
+        return call_say(ctl->client, RAFTCLIENT_UNAVAILABLE, "bad_answer", "the response of %s is not a raftd response",
+                        response->node_url);
+    }
+    return response;
+}
+
 int request_judge(const struct ctl *ctl, const struct raftclient_answer *response) {
     const struct options *options = ctl->options;
     char name[OUTPUT_NAME_SIZE];

@@ -55,6 +55,10 @@ void request_path_add_consistency(struct request_path *path, const struct option
 
 /* Sends the request. The caller has set method, path, kind, body and headers. */
 const struct raftclient_answer *request_send(const struct ctl *ctl, struct call *call);
+/* Reads the key at `path`. `header` may be NULL. If the response is done, sets the value and `modified` of the entry, which
+ * borrows from the client. */
+const struct raftclient_answer *request_read_key(const struct ctl *ctl, const struct request_path *path, const char *header,
+                                                 struct entry *out_entry);
 /* Like ctl_judge, but in the terms of the command line. */
 int request_judge(const struct ctl *ctl, const struct raftclient_answer *response);
 
