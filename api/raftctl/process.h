@@ -53,7 +53,7 @@ struct child_setting {
     fd_set descriptors;       /* The only descriptors below FD_SETSIZE that the program inherits. */
 };
 
-/* Returns the signals that ask a process to end, except those that this process ignores. */
+/* Returns the termination signals, except those that this process ignores. */
 sigset_t child_ending_signals(void);
 /* Returns the descriptors that a program would inherit now. */
 fd_set child_list_descriptors(void);

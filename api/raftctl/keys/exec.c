@@ -39,7 +39,7 @@ static void start_program(struct supervisor *supervisor) {
     supervisor->child.companion = background->foreground;
 }
 
-/* Joins the program's process group meanwhile. Otherwise a Ctrl-C could end the old program before this process learns of
+/* Joins the program's process group meanwhile. Otherwise a Ctrl-C could end the old program before this process receives
  * it, or come just before the new one is there. */
 static void restart_program(struct supervisor *supervisor) {
     setpgid(0, supervisor->background->group);
