@@ -61,8 +61,9 @@ static size_t write_with_counter(const struct simulation *simulation, const stru
         return (size_t)snprintf(text, size,
                                 "{\"op\":\"txn\",\"number\":%" PRIu64 ",\"then\":[{\"op\":\"put\",\"key\":\"k%" PRIu32
                                 "\",\"value\":0},{\"op\":\"set\",\"key\":\"k%" PRIu32 "\",\"value\":\"%" PRIu64
-                                "\",\"untyped\":true,\"unless_ttl\":true}]}\n",
-                                operation->number, linear->key, linear->key, linear->value);
+                                "\",\"untyped\":true,\"unless_ttl\":true}],"
+                                "\"if\":[{\"key\":\"k%" PRIu32 "/none\",\"absent\":true,\"unless_ttl\":true}]}\n",
+                                operation->number, linear->key, linear->key, linear->value, linear->key);
     }
     return (size_t)snprintf(text, size,
                             "{\"op\":\"txn\",\"number\":%" PRIu64 ",\"then\":[{\"op\":\"put\",\"key\":\"k%" PRIu32
@@ -143,7 +144,7 @@ static bool goes_on(struct simulation *simulation) {
 }
 
 static void write_plain(struct simulation *simulation, struct actor *actor, size_t at) {
-    char text[BATCH_MAX * 150];
+    char text[BATCH_MAX * sizeof actor->command];
     size_t size = 0;
     size_t most = simulation->plan.long_batches ? BATCH_MAX : BATCH_SHORT_MAX;
     for (actor->operations = 0; actor->operations == 0 || goes_on(simulation);) {

@@ -170,7 +170,7 @@ struct actor {
     size_t operation;       /* The first of those under way, ... */
     size_t operations;      /* ... and how many: more than one is a batch. */
     raft_index seen;        /* The highest index that it was told of. */
-    char command[200];      /* of one that is sent again. */
+    char command[256];      /* of one that is sent again. */
     struct client *attempt; /* NULL: none. */
     uint64_t give_up_ms;
     uint64_t began_ms; /* The command that is sent again. */

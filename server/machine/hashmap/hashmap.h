@@ -169,6 +169,7 @@ struct hashmap_condition {
     bool has_modified;
     uint64_t modified;
     struct json_span modified_any; /* An array of indexes, which replaces `modified`; `data` is NULL if there is none. */
+    bool unless_ttl;               /* Only in a txn: the key must not expire. */
 };
 
 struct hashmap_revert {
@@ -208,7 +209,7 @@ enum machine_verdict hashmap_check(const char *command, size_t size, struct mach
 /* Returns the feature level that a command needs according to the table `kinds`. A txn needs the highest of its own level
  * and those of its conditions and commands. */
 uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span command);
-/* Returns true if the command, or one of its txn, has "unless_ttl":true or "keep_ttl":true. */
+/* Returns true if the command, or a condition or command of its txn, has "unless_ttl":true or "keep_ttl":true. */
 bool hashmap_has_ttl_flag(struct json_span command);
 
 /* -- hashmap_apply.c: commands of one key; hashmap_txn.c: several at once -- */

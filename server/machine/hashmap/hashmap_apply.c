@@ -38,7 +38,14 @@ static bool has_version(const struct hashmap_condition *condition, uint64_t modi
     return false;
 }
 
+static bool is_spared(const struct hashmap *map, bool unless_ttl, const struct pair *current) {
+    return unless_ttl && map->strict && current != nullptr && hashmap_expires_ms(current) > 0;
+}
+
 bool hashmap_holds(struct hashmap *map, const struct hashmap_condition *condition, const struct pair *current) {
+    if (is_spared(map, condition->unless_ttl, current)) {
+        return false;
+    }
     if (condition->absent.data != NULL && (current == NULL) != (json_type(condition->absent) == JSON_TRUE)) {
         return false;
     }
@@ -92,10 +99,6 @@ static void remove_prefix(struct hashmap *map, const struct hashmap_command *com
     operation_format(result, "{\"deleted\":%" PRIu64 "}", count);
 }
 
-static bool is_spared(const struct hashmap *map, const struct hashmap_command *command, const struct pair *current) {
-    return command->unless_ttl && map->strict && current != nullptr && hashmap_expires_ms(current) > 0;
-}
-
 /* Decodes the command's text and parses it like untyped_parse. The caller frees `*out_text`, which has the value. */
 static enum json_type parse_text(const struct hashmap_command *command, char **out_text, struct json_span *out_value) {
     *out_text = memory_alloc(command->value.size);
@@ -108,7 +111,7 @@ static const char *check_type(struct hashmap *map, struct hashmap_command *comma
     const struct pair *current = is_untyped ? command->place.pair : nullptr;
     const enum json_type type = current != nullptr ? untyped_classify(pair_value(current)) : JSON_STRING;
     command->untyped = type != JSON_STRING;
-    if (!command->untyped || is_spared(map, command, current)) {
+    if (!command->untyped || is_spared(map, command->unless_ttl, current)) {
         return nullptr;
     }
     char *text;
@@ -135,7 +138,7 @@ static void store_typed(struct hashmap *map, const struct hashmap_command *comma
 
 static void set_value(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
     const struct pair *current = command->place.pair;
-    if (is_spared(map, command, current)) {
+    if (is_spared(map, command->unless_ttl, current)) {
         operation_say(result, "{\"done\":false}");
     } else if (hashmap_holds(map, &command->condition, current)) {
         store_typed(map, command);

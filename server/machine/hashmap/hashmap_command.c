@@ -59,8 +59,10 @@ static enum machine_verdict read_condition(const struct operation *operation, bo
                                            struct hashmap_condition *out_condition, struct machine_output why) {
     struct json_span absent = operation->members[OPERATION_ABSENT];
     struct json_span modified = operation->members[OPERATION_MODIFIED];
-    *out_condition = (struct hashmap_condition){
-        .equals = operation->members[OPERATION_EQUALS], .absent = absent, .has_modified = modified.data != NULL};
+    *out_condition = (struct hashmap_condition){.equals = operation->members[OPERATION_EQUALS],
+                                                .absent = absent,
+                                                .has_modified = modified.data != NULL,
+                                                .unless_ttl = in_txn && is_true(operation, OPERATION_UNLESS_TTL)};
     if (out_condition->equals.data == NULL && absent.data == NULL && modified.data == NULL) {
         return operation_refuse(why, "a condition must have \"equals\", \"absent\" or \"modified\"");
     }
@@ -293,10 +295,15 @@ static enum machine_verdict check_set_condition(const struct operation *set, str
 static enum machine_verdict check_txn_condition(struct json_span element, struct machine_output why) {
     static const struct form form = {
         .name = "a condition",
-        .members = FORM_MEMBER(KEY) | CONDITION_MEMBERS,
+        .members = FORM_MEMBER(KEY) | CONDITION_MEMBERS | FORM_MEMBER(UNLESS_TTL),
         .usage = "It takes one \"key\", and \"equals\", \"absent\" or \"modified\": {\"key\":\"k\",\"equals\":1}"};
     struct operation condition;
-    return operation_read(element.data, element.size, &condition) ? form_check(&form, &condition, why) : MACHINE_DONE;
+    if (!operation_read(element.data, element.size, &condition)) {
+        return MACHINE_DONE;
+    }
+    return is_flag(&condition, OPERATION_UNLESS_TTL)
+               ? form_check(&form, &condition, why)
+               : operation_refuse(why, "\"unless_ttl\" of a condition must be true or false");
 }
 
 #define DELETE_FORMS "{\"op\":\"delete\",\"key\":\"k\"} or {\"op\":\"delete\",\"prefix\":\"p\"}"
@@ -453,6 +460,7 @@ static bool branch_has_ttl_flag(struct json_span branch) {
 bool hashmap_has_ttl_flag(struct json_span command) {
     struct operation operation;
     return operation_read(command.data, command.size, &operation) &&
-           (has_ttl_flag(&operation) || branch_has_ttl_flag(operation.members[OPERATION_THEN]) ||
+           (has_ttl_flag(&operation) || branch_has_ttl_flag(operation.members[OPERATION_IF]) ||
+            branch_has_ttl_flag(operation.members[OPERATION_THEN]) ||
             branch_has_ttl_flag(operation.members[OPERATION_ELSE]));
 }

@@ -9,6 +9,7 @@
 #define SET(rest)     "{\"op\":\"set\",\"key\":\"k\",\"value\":" rest "}"
 #define UNTYPED(text) SET("\"" text "\",\"untyped\":true")
 #define TXN(commands) "{\"op\":\"txn\",\"then\":[" commands "]}"
+#define TXN_IF(flag)  "{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"absent\":false,\"unless_ttl\":" flag "}],\"then\":[]}"
 #define FOUND(value)  "{\"found\":true,\"value\":" value "}"
 
 static struct driver create_map(uint32_t level) {
@@ -124,9 +125,21 @@ START_TEST(keep_ttl_changes_the_value_and_version_but_not_the_expiry) {
 }
 END_TEST
 
+START_TEST(unless_ttl_fails_a_condition_once_the_key_is_touched) {
+    struct driver map = create_map(MACHINE_LEVEL_STRICT);
+    driver_apply(&map, SET("1"));
+    ck_assert_str_eq(driver_apply(&map, TXN_IF("true")), "{\"succeeded\":true,\"results\":[]}");
+    driver_apply(&map, "{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":50}");
+    ck_assert_str_eq(driver_apply(&map, TXN_IF("true")), "{\"succeeded\":false,\"results\":[]}");
+    ck_assert_str_eq(driver_apply(&map, TXN_IF("false")), "{\"succeeded\":true,\"results\":[]}");
+    driver_destroy(&map);
+}
+END_TEST
+
 START_TEST(below_level_8_the_members_are_ignored) {
     struct driver map = create_map(MACHINE_LEVEL_STRICT - 1);
     driver_apply(&map, SET("true,\"ttl_ms\":50"));
+    ck_assert_str_eq(driver_apply(&map, TXN_IF("true")), "{\"succeeded\":true,\"results\":[]}");
     ck_assert_str_eq(driver_apply(&map, SET("\"no\",\"unless_ttl\":true,\"untyped\":true,\"keep_ttl\":true")),
                      "{\"done\":true}");
     ck_assert_str_eq(read_key(&map), FOUND("\"no\""));
@@ -141,6 +154,7 @@ static uint32_t find_level(const char *command) {
 
 START_TEST(only_the_ttl_flags_need_level_8_to_enter_the_log) {
     ck_assert_uint_eq(find_level(UNTYPED("1")), MACHINE_LEVEL_TIME);
+    ck_assert_uint_eq(find_level(TXN_IF("true")), MACHINE_LEVEL_STRICT);
     ck_assert_uint_eq(find_level(TXN(SET("1,\"unless_ttl\":false"))), MACHINE_LEVEL_TIME);
     ck_assert_uint_eq(find_level(SET("1,\"unless_ttl\":true")), MACHINE_LEVEL_STRICT);
     ck_assert_uint_eq(find_level(SET("1,\"keep_ttl\":true")), MACHINE_LEVEL_STRICT);
@@ -151,8 +165,11 @@ START_TEST(only_the_ttl_flags_need_level_8_to_enter_the_log) {
 END_TEST
 
 START_TEST(members_without_an_effect_are_rejected) {
-    static const char *const commands[] = {SET("1,\"untyped\":true"), SET("\"1\",\"untyped\":1"),
-                                           TXN(SET("1,\"unless_ttl\":\"yes\"")), SET("1,\"keep_ttl\":1"),
+    static const char *const commands[] = {SET("1,\"untyped\":true"),
+                                           SET("\"1\",\"untyped\":1"),
+                                           TXN(SET("1,\"unless_ttl\":\"yes\"")),
+                                           TXN_IF("1"),
+                                           SET("1,\"keep_ttl\":1"),
                                            "{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"unless_ttl\":true}"};
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         ck_assert_int_eq(hashmap_check(commands[i], strlen(commands[i]), operation_nowhere()), MACHINE_REFUSED);
@@ -165,6 +182,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, untyped_text_nests_no_deeper_than_a_value_in_a_command);
     tcase_add_test(tcase, unless_ttl_spares_only_a_key_that_expires);
     tcase_add_test(tcase, keep_ttl_changes_the_value_and_version_but_not_the_expiry);
+    tcase_add_test(tcase, unless_ttl_fails_a_condition_once_the_key_is_touched);
     tcase_add_test(tcase, below_level_8_the_members_are_ignored);
     tcase_add_test(tcase, only_the_ttl_flags_need_level_8_to_enter_the_log);
     tcase_add_test(tcase, members_without_an_effect_are_rejected);

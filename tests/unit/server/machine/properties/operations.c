@@ -94,7 +94,9 @@ static void write_conditions(struct generator *generator, bool is_txn, unsigned 
     }
     json_write_array_begin(writer);
     for (unsigned i = random_below(generator, 3); i > 0; i--) {
-        write_object(generator, (struct schema){NULL, CONDITIONS | FORM_MEMBER(KEY), FORM_MEMBER(KEY)}, depth + 1, writer);
+        write_object(generator,
+                     (struct schema){NULL, CONDITIONS | FORM_MEMBER(KEY) | FORM_MEMBER(UNLESS_TTL), FORM_MEMBER(KEY)},
+                     depth + 1, writer);
     }
     json_write_array_end(writer);
 }
