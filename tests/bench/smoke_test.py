@@ -41,6 +41,7 @@ import program_watches
 import programs
 import releases
 import replay
+import sync
 import tabs
 import tls
 from cost import ratios
@@ -296,6 +297,9 @@ class Cells(unittest.TestCase):
 
     def test_du_is_timed(self):
         self.assertEqual([len(rounds) for rounds in du.measure("100 folders", 20000, 1).values()], [1, 1])
+
+    def test_a_sync_is_timed_beside_an_export(self):
+        self.assertEqual([len(seconds) for seconds in sync.measure(100, 1)], [1, 1])
 
     def test_the_leaders_event_loop_is_measured(self):
         table = leader.format_table(leader.measure(1, 0.5))

@@ -249,7 +249,7 @@ class KeysTest(ClusterTest):
         self.expect(watch, b'{"event":"delete","key":"d/e/f"}')
         self.assertEqual(json.loads(self.ctl("import", path, "--lossy", "--output", "json")),
                          {"format": ".env", "keys": 1, "skipped": 0, "dry_run": False})
-        for arguments in (("put", "k", "--file", path + "x"), ("import", path + "x"), ("import", cluster.directory)):
+        for arguments in (("put", "k", "--file", path + "x"), ("import", path + "x"), ("import", path + "/x")):
             self.assertIn(b"cannot be read", self.ctl(*arguments, code=FAILED))
         self.assertIn(b"get --watch", self.ctl("watch", "k", code=WRONG))
         self.assertIn(b">FILE", self.spawn("export", "out.json").communicate(timeout=60)[1])

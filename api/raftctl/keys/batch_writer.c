@@ -228,12 +228,15 @@ static const struct raftclient_answer *propose_batch(struct writing *writing) {
 static void report_position(const struct writing *writing, bool is_unknown) {
     const struct batch *batch = &writing->batch;
     fprintf(stderr, "raftctl: %" PRIu64 " of %" PRIu64 " keys were written", writing->written, writing->key_count);
-    if (writing->written > 0) {
+    if (writing->last_line > 0) { /* The entries of a folder have no line. */
         fprintf(stderr, ", in the order of the file up to line %" PRIu64, writing->last_line);
     }
     if (is_unknown) {
-        fprintf(stderr, "; the next %zu (lines %" PRIu64 " to %" PRIu64 ") may have been written", batch->key_count,
-                batch->first_line, batch->last_line);
+        fprintf(stderr, "; the next %zu", batch->key_count);
+        if (batch->last_line > 0) {
+            fprintf(stderr, " (lines %" PRIu64 " to %" PRIu64 ")", batch->first_line, batch->last_line);
+        }
+        fprintf(stderr, " may have been written");
     }
     fprintf(stderr, "\nraftctl: it is safe to repeat the import\n");
 }

@@ -107,14 +107,18 @@ static void write_bytes(struct json_writer *writer, const char *name, const char
     }
 }
 
-void entry_write_members(struct json_writer *writer, const struct entry *entry) {
-    write_bytes(writer, "key", "key_base64", entry->key, entry->is_key_text);
+void entry_write_value(struct json_writer *writer, const char *name, const char *base64_name, const struct entry *entry) {
     if (entry->is_json) {
-        json_write_name(writer, "value");
+        json_write_name(writer, name);
         json_write_value_one_line(writer, entry->value);
     } else if (entry->value.data != NULL) {
-        write_bytes(writer, "value", "value_base64", entry->value, false);
+        write_bytes(writer, name, base64_name, entry->value, false);
     }
+}
+
+void entry_write_members(struct json_writer *writer, const struct entry *entry) {
+    write_bytes(writer, "key", "key_base64", entry->key, entry->is_key_text);
+    entry_write_value(writer, "value", "value_base64", entry);
 }
 
 void entry_write_timer(struct json_writer *writer, const struct entry *entry) {

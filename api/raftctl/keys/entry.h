@@ -9,13 +9,19 @@ struct entry {
     struct json_span value; /* Borrowed. */
     bool is_key_text;       /* The key comes from a JSON string, so it may have lone surrogates. */
     bool is_json;           /* The value is a scanned JSON text. Otherwise it is plain bytes. */
+    bool is_text;           /* The plain bytes are text, whatever type the key has now. */
     uint64_t ttl_ms;        /* 0: the key does not expire. */
     bool is_timer;          /* The key is a timer of a service. */
     uint64_t at_ms;         /* The time at which a timer is due, since 1970. */
     uint64_t lease;         /* Keys with the same lease expire together. 0: none. */
     uint64_t modified;      /* Number of the key's last change. 0: unknown. */
-    uint64_t line;          /* Line of the file on which the entry begins. */
+    uint64_t line;          /* Line of the file on which the entry begins. 0: it is a file in a folder. */
 };
+
+/* Returns true if the value has no stated type, so that it takes that of the value which it replaces. */
+static inline bool entry_is_untyped(const struct entry *entry) {
+    return !entry->is_json && !entry->is_text;
+}
 
 /* Storage for decoded bytes. Zero-initialize it; the owner frees `data`. */
 struct entry_bytes {
@@ -47,6 +53,8 @@ struct json_span entry_value_bytes(const struct entry *entry, struct entry_bytes
 
 /* Writes `key` and `value` into an open object; `key_base64` and `value_base64` for bytes that are not UTF-8. */
 void entry_write_members(struct json_writer *writer, const struct entry *entry);
+/* Writes only the value, as the member `name`, or as `base64_name` if it is bytes that are not UTF-8. */
+void entry_write_value(struct json_writer *writer, const char *name, const char *base64_name, const struct entry *entry);
 /* Writes `at_ms` into an open object, if the entry is a timer. */
 void entry_write_timer(struct json_writer *writer, const struct entry *entry);
 /* Writes the line of an export, without the line end. For `hashmap` it is also the command that stores the key. */

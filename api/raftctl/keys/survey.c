@@ -32,7 +32,7 @@ static bool is_same(struct survey *survey, const struct pair *pair, const struct
 const char *survey_add(struct survey *survey, const struct entry *entry) {
     struct survey_key facts = {.line = entry->line,
                                .bytes = (uint32_t)batch_measure_entry(survey->target, entry, &survey->value),
-                               .is_untyped = !entry->is_json && !survey->target->is_etcd,
+                               .is_untyped = entry_is_untyped(entry) && !survey->target->is_etcd,
                                .has_ttl = entry->ttl_ms > 0};
     struct json_span parsed;
     facts.text_type = facts.is_untyped ? untyped_parse(entry->value, &parsed) : JSON_STRING;
