@@ -1,6 +1,7 @@
 """A node's local reads never go back in time, neither after a forwarded write nor after a clean restart."""
 
 import json
+import pathlib
 import unittest
 
 from harness import ClusterTest, wait_for
@@ -37,6 +38,18 @@ class ServedTest(ClusterTest):
             wait_for(node.status, "the restart")
             self.assertEqual(node.query({"op": "count"}, STALE).json()["result"], {"count": 20})
             node.kill()
+
+    def test_crash_after_a_pause_keeps_the_last_write_without_a_leader(self):
+        cluster = self.start()
+        index = cluster.leader().propose({"op": "set", "key": "k", "value": 1}).json()["index"]
+        node = cluster.followers()[0]
+        floor = pathlib.Path(node.directory, "floor")
+        wait_for(lambda: int.from_bytes(floor.read_bytes()[-12:-4], "big") >= index, "the node stores its commit index")
+        for member in cluster.nodes:
+            member.kill()
+        node.start()
+        wait_for(node.status, "the restart")
+        self.assertEqual(node.query({"op": "count"}, STALE).json()["result"], {"count": 1})
 
 
 if __name__ == "__main__":

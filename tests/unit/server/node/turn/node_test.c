@@ -159,6 +159,8 @@ START_TEST(an_idle_cluster_only_sends_heartbeats_and_no_node_turns_without_need)
     struct cluster *cluster;
     size_t leader = form(&cluster, 3, 7);
     struct node *node = cluster_node(cluster, leader);
+    cluster_run(cluster, 100 * HEARTBEAT_MS);
+    ck_assert_uint_eq(node->served.stored_commit_index, raft_commit_index(node->core));
     uint64_t before = node->next_number;
     uint64_t writes = node->writes_begun;
     cluster_run(cluster, 100 * HEARTBEAT_MS);
