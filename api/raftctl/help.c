@@ -8,7 +8,7 @@
 
 enum {
     HELP_OPTION_WIDTH = 18, /* Columns for the name of an option and that of its value. */
-    MAIN_ROWS = 3           /* The first rows of the table of options, which -h shows. */
+    MAIN_ROWS = 2           /* The first rows of the table of options, which -h shows. */
 };
 
 static void print_row(FILE *file, const struct row *row) {
@@ -61,8 +61,7 @@ static void print_overview(FILE *file, bool is_brief) {
     if (is_brief) {
         fputs("\nExamples:\n"
               "  raftctl put app/color blue --ttl 1h\n"
-              "  raftctl get --prefix app/ --output json\n"
-              "  raftctl --endpoints http://node1:8001,http://node2:8001 status\n"
+              "  raftctl --endpoints http://node1:8001 get --prefix app/ --output json\n"
               "\nMain options:\n",
               file);
         for (size_t i = 0; i < MAIN_ROWS; i++) {

@@ -209,10 +209,7 @@ enum { LOCK_HOLDER_POLL_MS = 500 /* Interval for polling state that sends no not
 
 #define TOKEN_VARIABLE "RAFTCTL_LOCK_TOKEN"
 
-enum {
-    RENEW_RETRY_MS = 50,   /* Delay after a failed renewal. */
-    KILL_TIMEOUT_MS = 5000 /* Time from SIGTERM to SIGKILL while the lock is still held. */
-};
+enum { RENEW_RETRY_MS = 50 /* Delay after a failed renewal. */ };
 
 struct lock_holder {
     struct ctl *ctl;
@@ -252,24 +249,6 @@ static void *run_renewals(void *context) {
     return NULL;
 }
 
-static void terminate_child(const struct child *child) {
-    child_signal(child, SIGTERM);
-    child_signal(child, SIGCONT); /* A stopped process would not handle SIGTERM. */
-}
-
-/* Continues a stopped command that no shell can continue, because it would hold the lock forever. Without this process its
- * group would be orphaned: the kernel would have ignored Ctrl-Z, or sent SIGHUP when the shell ended. */
-static void continue_if_orphaned(const struct background *background, const struct child *child) {
-    if (child->stopped_by == 0 || (!background->had_shell && child->stopped_by == SIGSTOP) ||
-        descendants_have_shell(background->group)) {
-        return;
-    }
-    if (background->had_shell || child->stopped_by != SIGTSTP) {
-        kill(-background->group, SIGHUP);
-    }
-    kill(-background->group, SIGCONT);
-}
-
 /* Supervises the command until no process is left that needs the lock. Returns true if the lock was held throughout. */
 static bool supervise_command(const struct lock_holder *holder, const struct background *background, struct child *child) {
     const uint64_t grace_ms = holder->lease->ttl_ms / 5;
@@ -279,11 +258,11 @@ static bool supervise_command(const struct lock_holder *holder, const struct bac
         uint64_t now_ms = lease_now_ms(), until_ms = atomic_load(&holder->until_ms);
         if (held && now_ms + grace_ms >= until_ms) {
             held = false;
-            terminate_child(child);
+            child_terminate(child);
             kill_ms = until_ms > now_ms ? until_ms : now_ms + (until_ms == 0 ? grace_ms : 0);
         } else if (kill_ms == UINT64_MAX && (child->ended || background_is_orphaned(background))) {
-            terminate_child(child);
-            kill_ms = now_ms + KILL_TIMEOUT_MS;
+            child_terminate(child);
+            kill_ms = now_ms + CHILD_GRACE_MS;
         }
         if (now_ms >= kill_ms) {
             child_signal(child, SIGKILL);
@@ -291,7 +270,7 @@ static bool supervise_command(const struct lock_holder *holder, const struct bac
         uint64_t next_ms = kill_ms == UINT64_MAX ? until_ms - grace_ms : kill_ms;
         child_wait(child,
                    next_ms > now_ms && next_ms - now_ms < LOCK_HOLDER_POLL_MS ? next_ms - now_ms : LOCK_HOLDER_POLL_MS);
-        continue_if_orphaned(background, child);
+        background_continue_orphans(background, child);
     }
     return held;
 }
@@ -333,7 +312,7 @@ static int lock_holder_run(struct ctl *ctl, const struct lease *lease, uint64_t 
     atomic_init(&holder.until_ms, until_ms);
     snprintf(token, sizeof token, "%" PRIu64, lease->token);
     setenv(TOKEN_VARIABLE, token, 1);
-    return background_run(run_command, &holder, CTL_UNKNOWN);
+    return background_run("lock-keeper", run_command, &holder, CTL_UNKNOWN);
 }
 
 /* -- The command -- */

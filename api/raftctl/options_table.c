@@ -65,7 +65,7 @@ const struct command command_table[OPTIONS_COMMANDS] = {
     {"export", "  raftctl export [PREFIX]         print a consistent copy of keys and values",
      "Each line is a JSON object with a key, its value, and its remaining TTL if it expires. raftctl import reads them. "
      "--from needs no node and runs no handler, but needs enough memory for the whole state."},
-    {"sync", "  raftctl sync PREFIX SOURCE      make the keys of PREFIX equal to a folder or file",
+    {"sync", "  raftctl sync PREFIX SOURCE      make a prefix equal to a folder or a file",
      "Prints + KEY, ~ KEY or - KEY for each change."},
     {"exec", "  raftctl exec --prefix P -- CMD  run a command with keys as its variables",
      "Signals and the exit code pass through."},
@@ -122,8 +122,7 @@ const struct command command_table[OPTIONS_COMMANDS] = {
 #define AT(member) offsetof(struct options, member)
 
 const struct row option_table[] = {
-    {"endpoints", "URL,URL", ALL, LIST, AT(endpoints), 0, 0,
-     "one or more nodes; raftctl discovers the others (http://127.0.0.1:8001)"},
+    {"endpoints", "URL,URL", ALL, LIST, AT(endpoints), 0, 0, "one or more nodes of the cluster (http://127.0.0.1:8001)"},
     {"token-file", "FILE", ALL, PATH, AT(token_file), 0, 0,
      "a file that holds only the token, or NAME:PASSWORD; or set the variable RAFTCTL_TOKEN"},
     {"output", "FORMAT", ALL, OUTPUT, AT(json), 0, 0, "table (the default) or json"},

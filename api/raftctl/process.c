@@ -376,11 +376,7 @@ static int wait_and_forward_signals(pid_t id, const sigset_t *signals) {
     return status;
 }
 
-int background_run(background_work work, void *context, int if_killed) {
-    return background_run_as("lock-keeper", work, context, if_killed);
-}
-
-int background_run_as(const char *name, background_work work, void *context, int if_killed) {
+int background_run(const char *name, background_work work, void *context, int if_killed) {
     struct background background = {
         .foreground = getpid(), .group = getpgrp(), .had_shell = descendants_have_shell(getpgrp())};
     sigset_t signals = child_signals();

@@ -103,9 +103,7 @@ typedef int (*background_work)(void *context, const struct background *backgroun
 /* Runs `work` in a background process named `name`. Returns its exit code, or ends this process by its signal. If the work
  * reports SIGKILL, returns 128 + SIGKILL. If the background process itself gets SIGKILL, kills all its descendants and
  * returns `if_killed`. Call it before starting any thread. */
-int background_run_as(const char *name, background_work work, void *context, int if_killed);
-/* Calls background_run_as for a lock. */
-int background_run(background_work work, void *context, int if_killed);
+int background_run(const char *name, background_work work, void *context, int if_killed);
 
 /* For use by the work. Returns true if the foreground process was killed. The background process also gets SIGALRM then,
  * which wakes it if it waits for signals. */

@@ -125,7 +125,7 @@ int exec_run(struct ctl *ctl) {
         supervisor.descriptors = child_list_descriptors();
         supervisor.variables = create_variables(&supervisor);
         code = supervisor.variables != nullptr
-                   ? background_run_as("exec-keeper", supervise_program, &supervisor, 128 + SIGKILL)
+                   ? background_run("exec-keeper", supervise_program, &supervisor, 128 + SIGKILL)
                    : CTL_FAILED;
     }
     variables_destroy(supervisor.variables);
