@@ -1,6 +1,7 @@
 /* raftctl exec: runs a program with the keys of a prefix as its variables, and restarts it when they change. */
 #include "api/client/clock.h"
 #include "api/raftctl/keys/follow.h"
+#include "api/raftctl/keys/input.h"
 #include "api/raftctl/keys/request.h"
 #include "api/raftctl/keys/variables.h"
 #include "api/raftctl/process.h"
@@ -117,6 +118,9 @@ int exec_run(struct ctl *ctl) {
     if (options->argument_count != 0 || options->key_prefix == nullptr || options->program == nullptr ||
         options->program[0] == nullptr) {
         return ctl_wrong("exec takes a prefix, then -- and the command to run: raftctl exec --prefix app/ -- COMMAND");
+    }
+    if (!input_check_separator(options->key_prefix, json_span_of(""))) {
+        return CTL_WRONG_OPTION;
     }
     struct supervisor supervisor = {
         .ctl = ctl, .scope = {.key = options->key_prefix, .is_prefix = true}, .latest_ms = NEVER, .settled_ms = NEVER};
