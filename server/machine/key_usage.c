@@ -5,7 +5,7 @@
 #include "server/machine/btree/key_walk.h"
 
 /* The work of a page, in the units of work.h. It takes less time than a turn of a whole list. */
-static constexpr uint64_t PAGE_UNITS = 8000;
+static constexpr uint64_t PAGE_UNITS = 2000;
 /* The work of reporting a folder, and the bytes of its name that add a unit. They also limit the size of a response. */
 static constexpr uint64_t FOLDER_UNITS = 4;
 static constexpr uint64_t NAME_BYTES_PER_UNIT = 16;

@@ -19,7 +19,7 @@ from steady_writes import SteadyWrites
 
 KEYS = 1_000_000
 KEYS_PER_WRITE = 1000
-WRITES_PER_SECOND = 1000
+WRITES_PER_SECOND = 500
 ROUNDS = int(os.environ.get("BENCH_ROUNDS") or 9)
 LAYOUTS: dict[str, Callable[[int], str]] = {"100 folders": lambda number: f"team{number % 100:02}/{number:07}",
                                             "a folder for each key": lambda number: f"{number:07}/state"}

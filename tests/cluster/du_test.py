@@ -87,11 +87,11 @@ class DuTest(KeysTest):
     def test_pages_count_each_key_once(self):
         node = self.start_node()
         long_name = "p/" + "\u00e9" * 2040
-        self.store(node, {**{f"p/many/\0\ud800{i:05}": 2 for i in range(17000)}, **{f"p/{i:04}{rest}": 2 for i in range(4000) for rest in ("", "/k")},
+        self.store(node, {**{f"p/many/\0\ud800{i:05}": 2 for i in range(7000)}, **{f"p/{i:04}{rest}": 2 for i in range(1000) for rest in ("", "/k")},
                           **{f"{long_name}{i:03}/k": 2 for i in range(100)}})
         lines = run_du(node, "p/")
-        self.assertEqual(lines[:2], [(17000 * (KEY_OVERHEAD + 18), 17000, "p/many/"), (4000 * (KEY_OVERHEAD + 8), 4000, "p/*")])
-        self.assertEqual([folder for _, _, folder in lines[2:]], [f"{long_name}{i:03}/" for i in range(100)] + [f"p/{i:04}/" for i in range(4000)])
+        self.assertEqual(lines[:2], [(7000 * (KEY_OVERHEAD + 18), 7000, "p/many/"), (1000 * (KEY_OVERHEAD + 8), 1000, "p/*")])
+        self.assertEqual([folder for _, _, folder in lines[2:]], [f"{long_name}{i:03}/" for i in range(100)] + [f"p/{i:04}/" for i in range(1000)])
         self.assertEqual(sum(size for size, _, _ in lines), node.status()["state"]["bytes"])
         self.assertEqual(run_du(node, long_name), lines[2:102])
         for prefix in "p/", "p/many/", long_name:
@@ -147,9 +147,9 @@ class FailoverTest(KeysTest):
         return f"http://127.0.0.1:{relay.server_port}"
 
     def check_failover(self, is_frozen):
-        cluster = self.cluster(extra=["--max-state-bytes", "1100000"]).start()
+        cluster = self.cluster(extra=["--max-state-bytes", "380000"]).start()
         leader, followers, has_failed = cluster.leader(), cluster.followers(), threading.Event()
-        self.store(leader, {f"{folder}/{i:05}": 2 for folder, count in (("a", 6000), ("b", 12000)) for i in range(count)})
+        self.store(leader, {f"{folder}/{i:05}": 2 for folder, count in (("a", 2000), ("b", 4000)) for i in range(count)})
 
         def intercept(node, request):
             """The leader fails during the first request for the second page, so another node must serve that."""
@@ -166,7 +166,7 @@ class FailoverTest(KeysTest):
         endpoints = ",".join(self.start_relay(node, intercept) for node in cluster.nodes)
         output, _ = ctl("du", "--timeout", f"{DEADLINE:.0f}s", endpoints=endpoints)
         self.assertTrue(has_failed.is_set())
-        self.assertEqual(output, "684000  12000  b/\n342000   6000  a/\n")
+        self.assertEqual(output, "228000  4000  b/\n114000  2000  a/\n")
         self.assertEqual(name_folders(followers[0]), ["b/", "a/"])
         return followers, output
 
