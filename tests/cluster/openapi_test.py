@@ -25,7 +25,8 @@ COMMANDS = [
 ]
 TRANSACTIONS = [
     ("Txn", {"op": "txn", "then": [command for _, command in COMMANDS]}),
-    ("Txn", {"op": "txn", "if": [{"key": "a", "absent": False, "equals": 1, "modified": 1}, {"key": "a", "modified": [1, 2]}], "else": []}),
+    ("Txn", {"op": "txn", "if": [{"key": "a", "absent": False, "equals": 1, "modified": 1}, {"key": "a", "modified": [1, 2], "unless_ttl": True}],
+             "else": []}),
 ]
 QUERIES = [
     ("Get", {"op": "get", "key": "absent"}),

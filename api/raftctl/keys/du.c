@@ -149,7 +149,7 @@ static int count_digits(uint64_t number) {
     return snprintf(nullptr, 0, "%" PRIu64, number);
 }
 
-/* The direct keys get a star, because the prefix alone would look like a total. */
+/* The direct keys get a star, because the prefix alone would pass for a total. */
 static void print_table(const struct folders *folders) {
     uint64_t most_keys = 0;
     for (size_t i = 0; i < folders->count; i++) {
