@@ -173,7 +173,7 @@ static bool check_members(struct reader *reader, struct json_span object, uint64
     for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &name, &member);) {
         bool is_known = json_string_is(name, "op");
         if (is_known && !json_string_is(member, "put") && !json_string_is(member, "set")) {
-            return source_fail(&reader->source, line, "import takes only put and set; use raftctl propose --file");
+            return source_fail(&reader->source, line, "an export has only put and set; use raftctl propose --file");
         }
         for (size_t i = 0; !is_known && names[i] != NULL; i++) {
             is_known = json_string_is(name, names[i]);

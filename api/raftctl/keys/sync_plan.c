@@ -81,17 +81,27 @@ void sync_write_compact(struct json_writer *writer, const struct entry *entry) {
     free(storage.data);
 }
 
+/* Returns true if `write` produces the same bytes for both entries. */
+static bool is_written_alike(struct sync_plan *plan, const struct entry *left, const struct entry *right,
+                             void (*write)(struct json_writer *writer, const struct entry *entry)) {
+    struct json_writer *texts = &plan->texts;
+    texts->size = 0;
+    write(texts, left);
+    const size_t size = texts->size;
+    write(texts, right);
+    return texts->size == 2 * size && memcmp(texts->data, texts->data + size, size) == 0;
+}
+
+static void write_one_line(struct json_writer *writer, const struct entry *entry) {
+    writer->need_comma = false;
+    json_write_value_one_line(writer, entry->value);
+}
+
 /* Ignores the layout, which a stream does not preserve. Unlike json_equal, it distinguishes 1 from 1.0, and one order of
- * members from another, since programs can. */
-static bool is_same_json(const struct entry *left, const struct entry *right) {
-    struct json_writer texts[2] = {};
-    sync_write_compact(&texts[0], left);
-    sync_write_compact(&texts[1], right);
-    const bool is_same =
-        json_span_equal((struct json_span){texts[0].data, texts[0].size}, (struct json_span){texts[1].data, texts[1].size});
-    json_writer_discard(&texts[0]);
-    json_writer_discard(&texts[1]);
-    return is_same;
+ * members from another, since programs can. The first comparison is several times faster, and suffices for an unchanged
+ * file. */
+static bool is_same_json(struct sync_plan *plan, const struct entry *left, const struct entry *right) {
+    return is_written_alike(plan, left, right, write_one_line) || is_written_alike(plan, left, right, sync_write_compact);
 }
 
 static enum json_type classify_value(const struct entry *entry) {
@@ -102,11 +112,10 @@ static bool has_same_value(struct sync_plan *plan, const struct entry *left, con
     if (left->value.data == nullptr || right->value.data == nullptr) {
         return left->value.data == right->value.data;
     }
-    if (!plan->target->is_etcd && classify_value(left) != classify_value(right)) {
-        return false;
+    if (!plan->target->is_etcd && (classify_value(left) != JSON_STRING || classify_value(right) != JSON_STRING)) {
+        return left->is_json && right->is_json && is_same_json(plan, left, right);
     }
-    return json_span_equal(entry_value_bytes(left, &plan->storage[0]), entry_value_bytes(right, &plan->storage[1])) ||
-           (!plan->target->is_etcd && classify_value(left) != JSON_STRING && is_same_json(left, right));
+    return json_span_equal(entry_value_bytes(left, &plan->storage[0]), entry_value_bytes(right, &plan->storage[1]));
 }
 
 /* Gives untyped text the type of the value that it replaces. Returns nullptr, or the reason why that is impossible. */
@@ -190,6 +199,7 @@ void sync_plan_free(struct sync_plan *plan) {
     free(plan->changes);
     free(plan->storage[0].data);
     free(plan->storage[1].data);
+    json_writer_discard(&plan->texts);
 }
 
 const struct sync_change *sync_plan_find_conflict(const struct sync_plan *plan, const struct cow_tree *now) {

@@ -213,7 +213,7 @@ START_TEST(errors_name_line_and_cause) {
         {"[\n1]", "line 2: expected {\"key\""},
         {"{\"header\":{\"revision\":1},\"kvs\":[{\"key\":\"YQ==\"},\n{\"key\":\"Y", "line 2: invalid JSON: the file ends"},
         {"{\"op\":\"put\",\"key\":\"a\",\"value\":1\n{\"op\":\"put\"}", "line 1: invalid JSON: the line ends"},
-        {"{\"op\":\"delete\",\"key\":\"a\"}", "line 1: import takes only put and set"},
+        {"{\"op\":\"delete\",\"key\":\"a\"}", "line 1: an export has only put and set"},
         {"{\"op\":\"set\",\"key\":\"a\",\"value\":1,\"ttl\":5}", "line 1: unknown member \"ttl\""},
         {"{\"op\":\"set\",\"key\":\"a\",\"value\":1,\"ttl_ms\":0}", "line 1: \"ttl_ms\" must"},
         {"{\"op\":\"put\",\"key\":\"a\"}", "line 1: the entry has no \"value\""},
