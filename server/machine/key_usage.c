@@ -28,7 +28,7 @@ struct key_usage_page key_usage_count_page(const struct key_source *source, cons
     struct key_walk walk =
         key_walk_open(source->tree(state), &(struct key_query){.prefix = query->prefix, .after = query->after});
     struct key_usage_page page = {};
-    struct json_span folder = {};
+    struct json_span folder = {"", 0};
     struct key_usage usage = {};
     uint64_t units = 0;
     while (units < PAGE_UNITS && key_walk_next(&walk) == KEY_WALK_FOUND) {
