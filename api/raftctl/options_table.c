@@ -28,9 +28,11 @@ const struct command command_table[OPTIONS_COMMANDS] = {
     {"get",
      "  raftctl get KEY                 print a value\n"
      "  raftctl get --prefix PREFIX     print the keys that begin with PREFIX, each followed by its value\n"
-     "  raftctl get --watch KEY         print the value, and each new one; also with --prefix",
+     "  raftctl get --watch KEY         print the value, and each new one; also with --prefix\n"
+     "  raftctl get KEY --to FILE       write the value to a file; with --watch, also each new one",
      "If the key does not exist, the exit code is 1. --watch prints an empty line when the key is deleted or expires. With "
-     "--prefix it prints the lines PUT, key and value, or DELETE and key. It may skip values, but never the last one."},
+     "--prefix it prints the lines PUT, key and value, or DELETE and key. It may skip values, but never the last one.\n\n"
+     "With --to, the file keeps its mode; a new one has 0600. Under --watch, a deletion or an outage leaves it as it is."},
     {"del",
      "  raftctl del KEY                 delete a key\n"
      "  raftctl del --prefix PREFIX     delete all keys that begin with PREFIX, atomically",
@@ -58,17 +60,22 @@ const struct command command_table[OPTIONS_COMMANDS] = {
      "  raftctl purge --prefix PREFIX   do so for all keys that begin with PREFIX",
      "The purged changes can no longer be reverted. Keys, authors, times and the present value stay, so overwrite a secret "
      "first. Old values remain in logs, older snapshots, backups and stored results."},
-    {"import", "  raftctl import FILE             store the keys of a file; - is standard input",
-     "FILE is the output of raftctl export, of the web page's export, of consul kv export or of etcdctl get -w json; or one "
-     "JSON object; or .env. The whole file is checked before the first write. Existing keys are overwritten unless they "
+    {"import", "  raftctl import FILE             store the keys of a file or a folder",
+     "FILE is a folder, as for sync; or the output of raftctl export, of the web page's export, of consul kv export or of etcdctl get -w json; or one "
+     "JSON object; or .env. - is standard input. The whole file is checked before the first write. Existing keys are overwritten unless they "
      "have a TTL, and others stay, so an import is safe to repeat. --timeout applies to each batch of keys."},
     {"export", "  raftctl export [PREFIX]         print a consistent copy of keys and values",
      "Each line is a JSON object with a key, its value, and its remaining TTL if it expires. raftctl import reads them. "
      "--from needs no node and runs no handler, but needs enough memory for the whole state."},
     {"sync", "  raftctl sync PREFIX SOURCE      make a prefix equal to a folder or a file",
-     "Prints + KEY, ~ KEY or - KEY for each change."},
+     "SOURCE is a folder, whose files are the keys, or a file in a format of import; - is standard input. In a folder, a .json "
+     "file is JSON, any other is text, and names that begin with a dot are skipped. Prints + KEY, ~ KEY or - KEY for each "
+     "change. The changes are one transaction, which fails if another client changes one of their keys meanwhile. Keys with "
+     "a TTL are never touched. A dry run needs only the role read."},
     {"exec", "  raftctl exec --prefix P -- CMD  run a command with keys as its variables",
-     "Signals and the exit code pass through."},
+     "Each key becomes a variable, named without the prefix. Without any key, the command does not run. Signals and the exit "
+     "code pass through. With --watch, a written key restarts the command after 1s without a further change; a deletion or "
+     "an outage is only logged. With --consistency stale, the command also starts without a majority."},
     {"sql",
      "  raftctl sql STATEMENT           run a statement of --machine sqlite\n"
      "  raftctl sql --file FILE         run a script, atomically; - is standard input",

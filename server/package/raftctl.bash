@@ -67,9 +67,9 @@ _raftctl() {
         mapfile -t COMPREPLY < <(compgen -W "$(_raftctl_ids "$program" learner)" -- "$word")
     elif [ "$before" = transfer ]; then
         mapfile -t COMPREPLY < <(compgen -W "$(_raftctl_ids "$program" voter)" -- "$word")
-    elif [ "$command" = import ] && [ "$before" != --prefix ]; then
+    elif [[ $command = import && $before != --prefix ]] || { [ "$command" = sync ] && ! _raftctl_expects_key "$i" "$overview"; }; then
         mapfile -t COMPREPLY < <(compgen -f -- "$word")
-    elif [[ $command =~ ^(put|get|del|ls|export)$ && " ${COMP_WORDS[*]}" != *' --from'* ]] && _raftctl_expects_key "$i" "$overview"; then
+    elif [[ $command =~ ^(put|get|del|ls|du|export|sync)$ && " ${COMP_WORDS[*]}" != *' --from'* ]] && _raftctl_expects_key "$i" "$overview"; then
         mapfile -t COMPREPLY < <(_raftctl_keys "$program" "$word")
         [[ ${COMPREPLY[0]-} != */ ]] || compopt -o nospace 2>/dev/null
     elif ((COMP_CWORD == i + 1)); then
