@@ -337,11 +337,17 @@ class RaceTest(SyncCase):
             self.sync_after(("PUT", "/v1/kv/app/same", b"other"))
             self.assertEqual(self.read_values(), {"app/added": "1", "app/changed": "2", "app/same": "other"})
 
-    def test_a_lost_response_is_retried_whatever_the_size_of_the_result(self):
+    def test_without_a_result_the_keys_show_the_outcome(self):
+        def omit_result(send):
+            response = send()
+            response.body = json.dumps({"index": response.json()["index"], "term": 2, "result_omitted": True}).encode()
+            response.headers.replace_header("Content-Length", str(len(response.body)))
+            return response
         self.start()
-        for count in 2, 8000:
-            self.start_proxy(lambda send: send() and None)
-            self.assertEqual(len(self.sync("".join(f"{number}={count}\n" for number in range(count)))[0]), count)
+        self.start_proxy(omit_result)
+        self.assertEqual(self.sync("a=1")[0], ["+ app/a"])
+        self.start_proxy(lambda send: self.node.ask("PUT", "/v1/kv/app/a", b"other") and omit_result(send))
+        self.assertEqual(self.sync("a=2", code=UNKNOWN)[0], [])
 
     def test_an_unknown_outcome_prints_no_change(self):
         def apply_and_fail(send):

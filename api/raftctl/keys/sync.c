@@ -134,7 +134,7 @@ static int report_conflict(struct sync *sync) {
                     output_format_name(conflict->before.key, name));
 }
 
-/* Reads the prefix again, because the response to a retry lacks a large result. Returns an exit code. */
+/* Reads the prefix again, because the node has not kept the result. Returns an exit code. */
 static int infer_result(struct sync *sync) {
     struct prefix_copy now = {.ctl = sync->ctl};
     (void)fetch_prefix(&now);
