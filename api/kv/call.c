@@ -50,6 +50,10 @@ static bool read_whole(struct json_span text, struct kv_call *call) {
     return read_flag(text, &call->whole);
 }
 
+static bool read_keys(struct json_span text, struct kv_call *call) {
+    return read_flag(text, &call->keys);
+}
+
 static bool read_first(struct json_span text, struct kv_call *call) {
     return json_number_uint64(text, UINT64_MAX, &call->first) && call->first > 0;
 }
@@ -118,6 +122,7 @@ static const struct parameter {
     {"cursor", FOR(GET), read_cursor, "be the cursor of the previous page"},
     {"whole", FOR(GET), read_whole, FLAG},
     {"first", FOR(GET), read_first, "be a number from 1 on"},
+    {"keys", FOR(GET), read_keys, FLAG},
     {"meta", FOR(GET), read_meta, FLAG},
     {"ttl", FOR(PUT), read_ttl, "be a duration such as 500ms, 30s, 5m, 12h or 7d, above zero and at most 100 years"},
     {"after", FOR(GET), read_after, "be a key, and excludes after_base64"},
@@ -135,7 +140,7 @@ static const struct {
     {"cas", "send the key's ETag in the header If-Match: \"N\", or If-None-Match: * to create the key"},
     {"recurse", "use /v1/kv/PREFIX?prefix"},
     {"recursive", "use /v1/kv/PREFIX?prefix"},
-    {"keys", "GET /v1/kv/PREFIX?prefix lists keys with their values"},
+    {"keys", "GET /v1/kv/PREFIX?prefix&whole&keys lists keys"},
     {"raw", "GET /v1/kv/KEY already returns the value alone"},
     {"acquire", "to take a lock, PUT /v1/kv/KEY?ttl=30s with the header If-None-Match: *"},
     {"release", "to release a lock, DELETE /v1/kv/KEY with its ETag in the header If-Match: \"N\""},
@@ -146,7 +151,7 @@ static const struct {
 
 static bool reject_unknown(enum kv_method method, const struct target_pair *pair, struct problem *out_problem) {
     static const char *const known[] = {
-        [KV_GET] = "GET takes prefix, history, whole, first, limit, after, usage, cursor, watch, meta, wait, "
+        [KV_GET] = "GET takes prefix, history, whole, first, keys, limit, after, usage, cursor, watch, meta, wait, "
                    "consistency, min_index, pretty, timeout and forward",
         [KV_PUT] = "PUT takes ttl, session, seq, trace, pretty, timeout and forward; the value is the body",
         [KV_DELETE] = "DELETE takes prefix, all, session, seq, trace, pretty, timeout and forward"};
@@ -217,6 +222,9 @@ static bool has_own_limit(const struct target *target) {
 
 /* Like find_conflict, for the parameters of a whole list. */
 static const char *find_list_conflict(const struct target *target, const struct head *head, const struct kv_call *call) {
+    if (call->keys && !call->whole) {
+        return "the parameter keys needs a whole list: /v1/kv/PREFIX?prefix&whole&keys";
+    }
     if (!call->whole) {
         return call->first > 0 ? "the parameter first needs the parameter whole; a page takes limit" : nullptr;
     }

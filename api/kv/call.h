@@ -18,6 +18,7 @@ struct kv_call {
     bool history;
     bool usage;
     bool whole;      /* The list has all keys, in place of one page. */
+    bool keys;       /* A whole list omits the values. */
     bool meta;       /* A watch or a whole list shows when keys expire. */
     uint64_t first;  /* A whole list ends after so many keys; 0: it has no limit. */
     uint64_t ttl_ms; /* 0 if the key does not expire. */

@@ -30,13 +30,19 @@ void kv_write_key(struct json_writer *writer, struct json_span key, bool is_json
     }
 }
 
-void kv_write_entry_members(struct json_writer *writer, const struct kv_entry *entry, bool one_line) {
-    kv_write_key(writer, entry->key, entry->is_json);
+static void write_value(struct json_writer *writer, const struct kv_entry *entry, bool one_line) {
     if (entry->is_json) {
         json_write_name(writer, "value");
         (one_line ? json_write_value_one_line : json_write_value)(writer, entry->value);
     } else {
         key_text_write(writer, "value", entry->value);
+    }
+}
+
+void kv_write_entry_members(struct json_writer *writer, const struct kv_entry *entry, bool one_line) {
+    kv_write_key(writer, entry->key, entry->is_json);
+    if (!entry->omits_value) {
+        write_value(writer, entry, one_line);
     }
     json_write_member_uint64(writer, "modified", entry->modified);
     if (entry->is_timer) {

@@ -9,6 +9,7 @@
 struct kv_entry {
     struct json_span key; /* The bytes of the key. */
     struct json_span value;
+    bool omits_value;
     uint64_t modified; /* The number of the key's last change; 0 if the state machine does not record it yet. */
     bool is_json;      /* The key and the value are `hashmap`'s: text and JSON. Otherwise both are any bytes. */
     bool is_timer;     /* Only a service has timers. */

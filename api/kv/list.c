@@ -17,6 +17,7 @@ static constexpr size_t SHORT_LIST_BYTES = 256 * 1024;
 struct kv_list {
     bool is_json;
     bool with_meta;
+    bool omits_values;
     bool has_begun;   /* The members before the first entry are written. */
     raft_index index; /* The index of the state. Valid once `has_begun` is set. */
     uint64_t count;   /* The number of entries so far. */
@@ -64,11 +65,12 @@ static void finish_list(struct event_stream *stream, bool has_more) {
 /* Returns false if the source must pause, or has been cancelled. */
 static bool send_entry(struct event_stream *stream, const struct key_entry *entry) {
     struct kv_list *list = stream->source;
-    if (!event_stream_reserve(stream, entry->value.size)) {
+    if (!event_stream_reserve(stream, list->omits_values ? 0 : entry->value.size)) {
         return false;
     }
     struct json_writer *out = event_stream_write(stream);
-    const struct kv_entry shown = kv_entry_of(entry, list->is_json);
+    struct kv_entry shown = kv_entry_of(entry, list->is_json);
+    shown.omits_value = list->omits_values;
     out->need_comma = list->count++ > 0;
     json_write_object_begin(out);
     kv_write_entry_members(out, &shown, false);
@@ -122,8 +124,10 @@ void kv_list_begin(struct request *request, const struct kv_dialect *dialect, co
         request_deny(request, &problem);
         return;
     }
-    const struct kv_list list = {
-        .is_json = dialect->is_json, .with_meta = call->meta, .count_max = call->first > 0 ? call->first : UINT64_MAX};
+    const struct kv_list list = {.is_json = dialect->is_json,
+                                 .with_meta = call->meta,
+                                 .omits_values = call->keys,
+                                 .count_max = call->first > 0 ? call->first : UINT64_MAX};
     struct event_stream *stream = event_stream_begin_document(request, node_watch_keys_resume);
     stream->source = memory_copy(&list, sizeof list);
     const struct key_watch watch = {.key = call->key,

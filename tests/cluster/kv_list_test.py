@@ -79,14 +79,16 @@ class KvListTest(ClusterTest):
         self.assertEqual(response.json(), {"index": index, "entries": entries, "more": False})
         self.assertIn("Content-Length", response.headers)
         self.assertEqual(node.ask("GET", "/v1/kv/a/?prefix&whole&first=1").json(), {"index": index, "entries": entries[:1], "more": True})
+        self.assertEqual(node.ask("GET", "/v1/kv/a/?prefix&whole&keys").json()["entries"],
+                         [{"key": "a/1", "modified": first}, {"key": "a/2", "modified": second}])
         self.assertFalse(node.ask("GET", "/v1/kv/a/?prefix&whole&first=2").json()["more"])
         self.assertEqual(node.ask("GET", "/v1/kv/c?prefix&whole").json()["entries"], [])
         self.assertIn(node.ask("GET", "/v1/kv/a/?prefix&whole&meta").json()["entries"][1]["ttl_ms"], range(1, 600001))
 
     def test_rejects_what_only_a_page_can_do(self):
         node = self.start()
-        for query in "whole", "prefix&first=5", "prefix&whole&first=0", *(f"prefix&whole&{more}" for more in
-                                                                          ("limit=5", "after=a", "watch", "wait=1s", "pretty")):
+        for query in ("whole", "keys", "prefix&keys", "prefix&first=5", "prefix&whole&first=0",
+                      *(f"prefix&whole&{more}" for more in ("limit=5", "after=a", "watch", "wait=1s", "pretty"))):
             with self.subTest(query):
                 self.assertEqual(node.ask("GET", f"/v1/kv/a?{query}").status, 400)
         self.assertEqual(node.ask("GET", "/v1/kv/a?prefix&whole", None, {"If-None-Match": '"1"'}).status, 400)

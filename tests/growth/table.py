@@ -262,6 +262,7 @@ def list_routes(machine):
                              Scan("large values", lambda s: {"{key}": "large/", "?": {"prefix": ""}}),
                              Scan("whole list", lambda s: {"{key}": "", "?": {"prefix": "", "whole": ""}}),
                              Scan("whole list of large values", lambda s: {"{key}": "large/", "?": {"prefix": "", "whole": ""}}),
+                             Scan("whole list without values", lambda s: {"{key}": "", "?": {"prefix": "", "whole": "", "keys": ""}}),
                              Scan("usage", lambda s: {"{key}": "", "?": {"prefix": "", "usage": ""}}),
                              Held("waiting", lambda s: {"{key}": s.text(), "?": {"wait": "60s"}, "headers": {"if-none-match": '"0"'}}),
                              Held("other keys", lambda s: watch_keys(s.text())), Held("one range", lambda s: watch_keys("large/")),

@@ -127,17 +127,18 @@ static int print_one_key(const struct ctl *ctl, const struct request_path *path)
     return CTL_DONE;
 }
 
-static void print_entry(const struct options *options, struct entry entry) {
-    bool has_value = options->command == OPTIONS_GET;
+static bool wants_values(const struct options *options) {
+    return options->command == OPTIONS_GET;
+}
+
+static void print_entry(const struct options *options, const struct entry *entry) {
     if (options->json) {
-        entry.is_json = entry.is_json && has_value;
-        entry.value = has_value ? entry.value : (struct json_span){0};
-        output_print_json(NULL, &entry);
+        output_print_json(NULL, entry);
         return;
     }
-    output_print_key(entry.key);
-    if (has_value) {
-        output_print_value(&entry);
+    output_print_key(entry->key);
+    if (wants_values(options)) {
+        output_print_value(entry);
     }
 }
 
@@ -153,10 +154,10 @@ static bool print_list(const struct options *options, struct json_span body) {
     bool is_valid = true;
     for (struct json_cursor cursor = json_open(entries);
          is_valid && !ferror(stdout) && json_next_element(&cursor, &element);) {
-        is_valid = entry_parse(element, &buffers, &entry) == nullptr && entry.value.data != nullptr &&
-                   entry.key.size <= PAIR_KEY_SIZE_MAX;
+        is_valid = entry_parse(element, &buffers, &entry) == nullptr &&
+                   (entry.value.data != nullptr) == wants_values(options) && entry.key.size <= PAIR_KEY_SIZE_MAX;
         if (is_valid) {
-            print_entry(options, entry);
+            print_entry(options, &entry);
         }
     }
     entry_buffers_free(&buffers);
@@ -175,7 +176,7 @@ static int print_prefix(const struct ctl *ctl, struct request_path *path) {
     if (spool == nullptr) {
         return CTL_FAILED;
     }
-    request_path_add(path, "whole");
+    request_path_add(path, wants_values(ctl->options) ? "whole" : "whole&keys");
     struct call call = {.method = "GET",
                         .path = path->text,
                         .silence_ms = RAFTCLIENT_SILENCE_MS,

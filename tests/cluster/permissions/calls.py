@@ -49,7 +49,7 @@ def by_key(**parameters):
 ROUTES = {
     "GET /v1/kv/{key}": [*(Use("read", None, by_key(**dict.fromkeys(names, "")), reveals=True)
                            for names in (["watch"], [], ["prefix"], ["prefix", "watch"], ["prefix", "whole"])),
-                         Use("read", None, by_key(prefix="", usage=""))],
+                         Use("read", None, by_key(prefix="", whole="", keys="")), Use("read", None, by_key(prefix="", usage=""))],
     "PUT /v1/kv/{key}": [Use("write", "state"), Use("write", "state", by_key(ttl=f"{TTL_S}s"))],
     "DELETE /v1/kv/{key}": [Use("write", "state"), Use("write", "state", by_key(prefix=""))],
 
