@@ -82,7 +82,7 @@ static void take_answer(struct raftclient *client, const struct nodes_entry *nod
         client->problem = (struct verdict_problem){.code = ""};
         if (exchange->end != EXCHANGE_ANSWERED && exchange->end != EXCHANGE_ENOUGH) {
             snprintf(client->problem.code, sizeof client->problem.code, "unreachable");
-            snprintf(client->problem.detail, sizeof client->problem.detail, "%.400s: %.100s", node->url, exchange->why);
+            snprintf(client->problem.detail, sizeof client->problem.detail, "%.190s: %.319s", node->url, exchange->why);
             client->problem.distrust = exchange->distrust;
         }
     }
@@ -110,10 +110,12 @@ static const struct raftclient_answer *give_up(struct raftclient *client, bool d
 
 struct attempts {
     const struct call *call;
-    bool doubtful;     /* One of them may have taken effect. */
-    uint64_t doubt_ms; /* The start of the first such attempt, by CLOCK_BOOTTIME. */
-    bool rested;       /* Since the last one. */
-    unsigned rounds;   /* That failed. */
+    bool doubtful;                        /* One of them may have taken effect. */
+    uint64_t doubt_ms;                    /* The start of the first such attempt, by CLOCK_BOOTTIME. */
+    bool rested;                          /* Since the last one. */
+    unsigned rounds;                      /* That failed. */
+    char bad_url[RAFTCLIENT_URL_MAX + 1]; /* The last node with a bad certificate; "": none. */
+    struct verdict_problem bad_certificate;
 };
 
 static struct nodes_entry *choose(struct raftclient *client, const struct call *call) {
@@ -189,6 +191,10 @@ static struct verdict attempt(struct raftclient *client, struct attempts *attemp
         nodes_failed(&client->nodes, node, clock_ms());
     }
     node->barred = verdict.next == VERDICT_NOT_HERE;
+    if (node->barred && client->problem.distrust != EXCHANGE_NO_DISTRUST) {
+        attempts->bad_certificate = client->problem;
+        stpcpy(attempts->bad_url, node->url);
+    }
     return verdict;
 }
 
@@ -240,6 +246,11 @@ const struct raftclient_answer *call_run(struct raftclient *client, const struct
         if (call->once || (verdict.next == VERDICT_LATER && !rest(client, &attempts))) {
             break;
         }
+    }
+    /* A bad certificate explains a timeout better than a dead node does. */
+    if (attempts.bad_url[0] != '\0' && client->answer.status == 0) {
+        client->problem = attempts.bad_certificate;
+        stpcpy(client->node_url, attempts.bad_url);
     }
     return give_up(client, attempts.doubtful, false);
 }

@@ -42,8 +42,8 @@ const struct raftclient_answer *call_say(struct raftclient *client, enum raftcli
 /* Runs it to its end and sets the answer, whose attempts are counted on from what they are. */
 const struct raftclient_answer *call_run(struct raftclient *client, const struct call *call);
 
-/* Runs call_exchange for the time of one attempt, but not beyond `deadline_ms`. Once the name lookups of all nodes have
- * timed out, the attempt gets extra time for its lookup. */
+/* Runs call_exchange for the time of one attempt, but not beyond `deadline_ms`. While bytes move, only the call's deadline
+ * ends it. Once the name lookups of all nodes have timed out, the attempt gets extra time for its lookup. */
 void call_attempt(struct raftclient *client, struct nodes_entry *node, const struct call *call, uint64_t deadline_ms);
 
 /* Sends the request to one node, and records the leader that its response names.

@@ -105,6 +105,7 @@ static void send_call(struct raftclient *client, struct nodes_entry *node, const
                     call->extra_headers[0], call->extra_headers[1]},
         .content_type = call->content_type,
         .deadline_ms = deadline_ms,
+        .moving_deadline_ms = client->has_fixed_attempts ? 0 : call->deadline_ms,
         .silence_ms = call->silence_ms,
         .sink = call->sink,
         .sink_context = call->sink_context};

@@ -7,8 +7,11 @@
 #include "server/base/memory.h"
 #include "server/base/text.h"
 
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { ATTEMPT_MAX_MS = 60000, TOKEN_MAX = 256, PATH_MAX_BYTES = 4000 };
@@ -20,11 +23,37 @@ static bool token_fits(const char *token) {
     return size >= 1 && size <= TOKEN_MAX && text_is_visible(token, size);
 }
 
+/* Returns false if the file has no certificate in PEM. GnuTLS would accept it, and then distrust every node. */
+static bool may_have_certificate(const char *path) {
+    struct stat status;
+    const bool exists = stat(path, &status) == 0;
+    if (exists && S_ISFIFO(status.st_mode)) {
+        return true; /* It can be read only once. */
+    }
+    FILE *file = exists && S_ISREG(status.st_mode) ? fopen(path, "re") : nullptr;
+    if (file == nullptr) {
+        return false;
+    }
+    char line[256];
+    bool is_found = false;
+    while (!is_found && fgets(line, sizeof line, file) != nullptr) {
+        is_found = strstr(line, "CERTIFICATE-----") != nullptr;
+    }
+    (void)fclose(file);
+    return is_found;
+}
+
+static bool authorities_fit(const char *urls, const char *path, char *error, size_t error_size) {
+    return path == nullptr || strstr(urls, "https://") == nullptr || may_have_certificate(path) ||
+           fail_text(error, error_size, "cannot load the certificate authorities from %.300s: it has no certificate in PEM",
+                     path);
+}
+
 static bool files_fit(const struct raftclient_options *options, char *error, size_t error_size) {
     const char *const files[] = {options->tls_ca, options->tls_cert, options->tls_key};
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         if (files[i] != NULL && access(files[i], R_OK) != 0) {
-            return fail_text(error, error_size, "cannot be read: %.300s", files[i]);
+            return fail_text(error, error_size, "cannot load %.300s: %s", files[i], strerror(errno));
         }
     }
     if ((options->tls_cert == NULL) != (options->tls_key == NULL)) {
@@ -70,7 +99,8 @@ struct raftclient *raftclient_create(const char *urls, const struct raftclient_o
     error_size = error != NULL ? error_size : 0;
     struct raftclient *client = memory_zalloc(sizeof *client);
     if (!read_options(options, &client->options, error, error_size) ||
-        !nodes_read(&client->nodes, urls, error, error_size)) {
+        !nodes_read(&client->nodes, urls, error, error_size) ||
+        !authorities_fit(urls, client->options.tls_ca, error, error_size)) {
         free(client);
         return NULL;
     }

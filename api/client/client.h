@@ -29,6 +29,7 @@ struct raftclient {
     char node_url[RAFTCLIENT_URL_MAX + 1];
     /* Called when a node has rejected an attempt that the call will repeat later. May be NULL. */
     void (*on_retry)(struct raftclient *client);
+    bool has_fixed_attempts;   /* An attempt ends on time even while bytes move. */
     uint32_t watch_silence_ms; /* A watch leaves a node that is silent for this long. 0: RAFTCLIENT_SILENCE_MS. */
     const char *login; /* Borrowed. NAME:PASSWORD, to fetch a token when a node rejects the current one. May be NULL. */
 };

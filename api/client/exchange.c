@@ -1,9 +1,9 @@
 #include "api/client/exchange.h"
 
 #include "api/client/clock.h"
+#include "api/client/tls_failure.h"
 
 #include "server/base/authorities.h"
-#include "server/base/expired.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/json/json.h"
@@ -16,7 +16,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { POLL_MAX_MS = 1000, CONNECT_POLL_MS = 20, CONNECTION_AGE_MAX_S = 45, CONNECTIONS_KEPT = 16, DIGITS_MAX = 16 };
+enum { POLL_MAX_MS = 1000, SHORT_POLL_MS = 20, CONNECTION_AGE_MAX_S = 45, CONNECTIONS_KEPT = 16, DIGITS_MAX = 16 };
+
+/* TCP sends a body up to this size at once, so it has no progress to observe. */
+static constexpr size_t SMALL_BODY_BYTES = 14000;
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static CURLcode global;
@@ -63,6 +66,8 @@ bool exchange_open(struct exchange_setting *setting, const struct raftclient_opt
 void exchange_close(struct exchange_setting *setting) {
     curl_easy_cleanup(setting->easy);
     curl_multi_cleanup(setting->multi);
+    free(setting->sockets.descriptors);
+    setting->sockets = (struct sockets){};
     exchange_set_token(setting, NULL);
     free(setting->tls_ca);
     free(setting->tls_cert);
@@ -78,15 +83,18 @@ struct course {
     struct exchange_setting *setting;
     const struct exchange_request *request;
     struct exchange_answer *answer;
-    size_t read;       /* Of the request's body. */
-    uint64_t heard_ms; /* When something last came. */
+    size_t read;           /* Of the request's body. */
+    size_t unacknowledged; /* Bytes in the kernel's send queue, at the last look. */
+    uint64_t begun_ms;
+    uint64_t moved_ms; /* When bytes last moved, in either direction. */
     bool enough, too_large;
     bool has_socket; /* libcurl has an address, and has begun to connect. */
 };
 
 static int record_socket(void *context, curl_socket_t descriptor, curlsocktype purpose) {
-    (void)descriptor, (void)purpose;
+    (void)purpose;
     struct course *course = context;
+    sockets_add(&course->setting->sockets, descriptor);
     course->has_socket = true;
     return CURL_SOCKOPT_OK;
 }
@@ -94,7 +102,8 @@ static int record_socket(void *context, curl_socket_t descriptor, curlsocktype p
 /* Resets the connection of an abandoned request. The kernel would keep sending it, and a write that arrives after its
  * idempotency key has expired is applied again. */
 static int close_socket(void *context, curl_socket_t descriptor) {
-    const struct exchange_setting *setting = context;
+    struct exchange_setting *setting = context;
+    sockets_remove(&setting->sockets, descriptor);
     if (setting->awaits_response) {
         const struct linger reset = {.l_onoff = 1, .l_linger = 0};
         (void)setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
@@ -149,7 +158,7 @@ static size_t read_header(char *line, size_t one, size_t count, void *context) {
     struct course *course = context;
     struct exchange_answer *answer = course->answer;
     size_t size = one * count;
-    course->heard_ms = clock_ms();
+    course->moved_ms = clock_ms();
     if (size >= 5 && strncmp(line, "HTTP/", 5) == 0) { /* A new head, after an interim one. */
         course->setting->awaits_response = false;
         answer->status = 0;
@@ -182,7 +191,7 @@ static size_t write_body(char *bytes, size_t one, size_t count, void *context) {
     struct course *course = context;
     struct exchange_answer *answer = course->answer;
     size_t size = one * count;
-    course->heard_ms = clock_ms();
+    course->moved_ms = clock_ms();
     if (course->request->sink != NULL && status_of(course->setting->easy) == 200) {
         bool more = answer->sunk || course->request->sink(course->request->sink_context, NULL, 0, answer->total);
         answer->sunk = true;
@@ -277,21 +286,37 @@ static void prepare(struct course *course, struct curl_slist *lines, char *error
     }
 }
 
+/* Records whether a large body has moved on. `read_before` is how much of it libcurl had taken at the last look.
+ *
+ * The kernel takes megabytes at once, and sends them long after libcurl is done, so its queue counts too. With a frozen
+ * node, both stand still as soon as the buffers are full. */
+static void observe_upload(struct course *course, size_t read_before) {
+    if (course->request->body_size <= SMALL_BODY_BYTES || course->read == 0) {
+        return;
+    }
+    const size_t unacknowledged = sockets_count_unacknowledged(&course->setting->sockets);
+    if (course->read != read_before || unacknowledged != course->unacknowledged) {
+        course->moved_ms = clock_ms();
+    }
+    course->unacknowledged = unacknowledged;
+}
+
 /* When the exchange is given up as things stand. */
 static uint64_t due_ms(const struct course *course) {
     const struct exchange_request *request = course->request;
-    if (request->silence_ms == 0 || course->answer->status == 0) {
-        return request->deadline_ms;
+    if (request->silence_ms != 0 && course->answer->status != 0) {
+        return course->moved_ms + request->silence_ms;
     }
-    return course->heard_ms + request->silence_ms;
+    const uint64_t postponed_ms = clock_after(request->deadline_ms, course->moved_ms - course->begun_ms);
+    return MAX(request->deadline_ms, MIN(postponed_ms, request->moving_deadline_ms));
 }
 
 /* Returns the longest wait before libcurl must run again. When libcurl 7.88 gives up on a silent address, it sets no timer
- * to try the next one, and the connect timeout would pass first. */
+ * to try the next one, and the connect timeout would pass first. No event reports that the send queue shrinks. */
 static uint64_t poll_limit_ms(const struct course *course) {
     long sent = 0;
     curl_easy_getinfo(course->setting->easy, CURLINFO_REQUEST_SIZE, &sent);
-    return course->has_socket && sent == 0 ? CONNECT_POLL_MS : POLL_MAX_MS;
+    return (course->has_socket && sent == 0) || course->unacknowledged > 0 ? SHORT_POLL_MS : POLL_MAX_MS;
 }
 
 /* Drives it to its end. False: it was given up, and `answer->why` says why. */
@@ -299,6 +324,7 @@ static bool drive(struct course *course, CURLcode *out_code) {
     CURLM *multi = course->setting->multi;
     for (;;) {
         int running = 0, left = 0;
+        const size_t read_before = course->read;
         curl_multi_perform(multi, &running);
         for (CURLMsg *message; (message = curl_multi_info_read(multi, &left)) != NULL;) {
             if (message->msg == CURLMSG_DONE) {
@@ -306,6 +332,7 @@ static bool drive(struct course *course, CURLcode *out_code) {
                 return true;
             }
         }
+        observe_upload(course, read_before);
         course->answer->status = (unsigned)status_of(course->setting->easy);
         uint64_t now = clock_ms(), due = due_ms(course);
         if (atomic_load(&course->setting->stopped) || now >= due) {
@@ -322,13 +349,6 @@ static bool drive(struct course *course, CURLcode *out_code) {
 static bool is_distrust(CURLcode code) {
     return code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE || code == CURLE_SSL_CERTPROBLEM ||
            code == CURLE_SSL_ISSUER_ERROR || code == CURLE_SSL_INVALIDCERTSTATUS;
-}
-
-/* libcurl names the files that it looked into, and not that the time is over. */
-static bool has_expired(CURL *easy, CURLcode code) {
-    long verified = 0;
-    curl_easy_getinfo(easy, CURLINFO_SSL_VERIFYRESULT, &verified);
-    return code == CURLE_PEER_FAILED_VERIFICATION && expired_is_why(verified);
 }
 
 /* Returns the response's Retry-After in milliseconds, at most an hour, or 0 if it has none. */
@@ -356,20 +376,9 @@ static void conclude(struct course *course, bool ended, CURLcode code, const cha
     answer->lookup_timed_out = sent == 0 && !course->has_socket && (!ended || code == CURLE_OPERATION_TIMEDOUT);
     if (course->too_large) {
         snprintf(answer->why, sizeof answer->why, "the answer has more than %zu bytes", course->setting->answer_max);
-    } else if (ended && has_expired(course->setting->easy, code)) {
-        snprintf(answer->why, sizeof answer->why, "the server's certificate, or its authority's, has expired");
-        answer->distrust = EXCHANGE_EXPIRED;
-    } else if (ended && code == CURLE_RECV_ERROR && strstr(error, "alert") != NULL) {
-        snprintf(answer->why, sizeof answer->why, "the server has rejected the TLS handshake: %s",
-                 course->setting->tls_cert == NULL ? "it may require a client certificate" : "its log has the reason");
-        answer->distrust = course->setting->tls_cert == NULL ? EXCHANGE_NO_CERTIFICATE : EXCHANGE_NO_DISTRUST;
     } else if (ended) {
-        snprintf(answer->why, sizeof answer->why, "%s", error[0] != '\0' ? error : curl_easy_strerror(code));
-        answer->distrust = strstr(answer->why, "certificate") == NULL      ? EXCHANGE_NO_DISTRUST /* libcurl's own text. */
-                           : strstr(answer->why, "does not match") != NULL ? EXCHANGE_WRONG_HOST
-                           : strstr(answer->why, "Key usage") != NULL      ? EXCHANGE_KEY_USAGE
-                           : strstr(answer->why, "key or certificate") != NULL ? EXCHANGE_OWN_FILES
-                                                                               : EXCHANGE_NO_AUTHORITY;
+        tls_failure_explain(course->setting, code, error, answer);
+        answer->end = sent == 0 && tls_failure_is_local(answer->distrust) ? EXCHANGE_REFUSED : answer->end;
     }
 }
 
@@ -388,7 +397,8 @@ static void clear_handle(struct exchange_setting *setting, bool answered) {
 void exchange_run(struct exchange_setting *setting, const struct exchange_request *request,
                   struct exchange_answer *answer) {
     *answer = (struct exchange_answer){.body = answer->body, .body_capacity = answer->body_capacity};
-    struct course course = {.setting = setting, .request = request, .answer = answer, .heard_ms = clock_ms()};
+    const uint64_t now = clock_ms();
+    struct course course = {.setting = setting, .request = request, .answer = answer, .begun_ms = now, .moved_ms = now};
     char error[CURL_ERROR_SIZE] = "";
     struct curl_slist *lines = header_lines(setting, request);
     prepare(&course, lines, error);

@@ -5,6 +5,7 @@
 #define RAFTCLIENT_EXCHANGE_H
 
 #include "api/client/raftclient.h"
+#include "api/client/sockets.h"
 
 #include <curl/curl.h>
 #include <stdatomic.h>
@@ -15,6 +16,7 @@
 struct exchange_setting {
     CURLM *multi; /* Keeps connections for later. */
     CURL *easy;
+    struct sockets sockets;
     uint32_t connect_ms;
     size_t answer_max;
     char *authorization; /* Owned header line; NULL: none. */
@@ -33,8 +35,10 @@ struct exchange_request {
     const char *headers[4];   /* More header lines; NULL or "": none. */
     const char *content_type; /* Header line for the body; NULL: JSON. */
     uint64_t deadline_ms;     /* Of the clock. */
-    uint32_t silence_ms;      /* 0: only the deadline applies. Otherwise it covers only the response's head. */
-    raftclient_sink sink;     /* Where the body of a 200 goes; NULL: it is kept. */
+    /* Whenever bytes move, the exchange gets its full time again, but only up to this time. 0: it gets no more time. */
+    uint64_t moving_deadline_ms;
+    uint32_t silence_ms;  /* 0: only the deadlines apply. Otherwise they cover only the response's head. */
+    raftclient_sink sink; /* Where the body of a 200 goes; NULL: it is kept. */
     void *sink_context;
 };
 
@@ -42,19 +46,20 @@ enum exchange_end {
     EXCHANGE_ANSWERED,
     EXCHANGE_NOT_SENT, /* No byte of it has left. */
     EXCHANGE_BROKEN,   /* It left, and no whole answer came. */
-    EXCHANGE_REFUSED,  /* A certificate is not trusted, or a proxy would change the key. It has had no effect. */
+    EXCHANGE_REFUSED,  /* A certificate is unusable or untrusted, or a proxy would change the key. It had no effect. */
     EXCHANGE_ENOUGH    /* The sink wanted no more. */
 };
 
 /* The certificate problem because of which an exchange has failed. */
 enum exchange_distrust {
     EXCHANGE_NO_DISTRUST,
-    EXCHANGE_EXPIRED,        /* The server's certificate, or its authority's, has expired. */
-    EXCHANGE_WRONG_HOST,     /* The server's certificate is for another host. */
-    EXCHANGE_NO_CERTIFICATE, /* The server has rejected the handshake of a client without a certificate. */
-    EXCHANGE_KEY_USAGE,      /* The server's or the client's certificate is not for signatures. */
-    EXCHANGE_OWN_FILES,      /* The client's certificate or key cannot be loaded. */
-    EXCHANGE_NO_AUTHORITY    /* The server's certificate cannot be verified. */
+    EXCHANGE_EXPIRED,         /* The server's certificate, or its authority's, has expired. */
+    EXCHANGE_WRONG_HOST,      /* The server's certificate is for another host. */
+    EXCHANGE_NO_CERTIFICATE,  /* The server has rejected the handshake of a client without a certificate. */
+    EXCHANGE_KEY_USAGE,       /* The server's or the client's certificate is not for signatures. */
+    EXCHANGE_OWN_FILES,       /* The client's certificate or key cannot be loaded. */
+    EXCHANGE_OWN_AUTHORITIES, /* The client's certificate authorities cannot be loaded. */
+    EXCHANGE_NO_AUTHORITY     /* The server's certificate cannot be verified. */
 };
 
 enum { EXCHANGE_CLUSTER_SIZE = 96 };

@@ -65,7 +65,7 @@ enum {
 struct raftclient_options {
     size_t size;          /* sizeof(struct raftclient_options), so that the struct may grow. */
     uint32_t timeout_ms;  /* Of a call with all its attempts. */
-    uint32_t attempt_ms;  /* Of one attempt; a node that hangs costs no more. At most 60,000. */
+    uint32_t attempt_ms;  /* An attempt ends when no bytes have moved for this long. At most 60,000. */
     uint32_t connect_ms;  /* Of connecting. Both get 10 s more once the name lookups of all nodes have timed out. */
     size_t answer_max;    /* Bytes of one answer. */
     const char *token;    /* Sent as `Authorization: Bearer`; NULL: none. */

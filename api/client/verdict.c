@@ -1,5 +1,7 @@
 #include "api/client/verdict.h"
 
+#include "api/client/tls_failure.h"
+
 #include <string.h>
 
 static void copy_string(struct json_span object, const char *name, char *out, size_t capacity) {
@@ -82,7 +84,7 @@ struct verdict verdict_of(const struct exchange_answer *answer, const struct ver
     case EXCHANGE_ANSWERED:
         return of_answer(answer, problem, kind, doubtful);
     case EXCHANGE_REFUSED:
-        return (struct verdict){.next = VERDICT_NOT_HERE};
+        return (struct verdict){.next = tls_failure_is_local(answer->distrust) ? VERDICT_FINAL : VERDICT_NOT_HERE};
     case EXCHANGE_NOT_SENT:
         return (struct verdict){.next = VERDICT_ELSEWHERE, .node_failed = true};
     case EXCHANGE_BROKEN:

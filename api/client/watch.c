@@ -6,6 +6,7 @@
 #include "api/client/learn.h"
 #include "api/client/pause.h"
 #include "api/client/sse.h"
+#include "api/client/tls_failure.h"
 
 #include "server/json/json.h"
 
@@ -157,15 +158,17 @@ static bool judge(struct watch *watch, struct nodes_entry *node) {
         if (client->problem.code[0] == '\0') {
             call_say(client, RAFTCLIENT_UNAVAILABLE, "unreachable", "%s: %s", node->url,
                      watch->bad ? "an event cannot be understood" : exchange->why);
+            client->problem.distrust = exchange->distrust;
         }
     }
-    return true;
+    return !tls_failure_is_local(exchange->distrust);
 }
 
-/* Keeps a node's own problem, such as no_leader, as the cause of a failure while the other nodes are unreachable. */
+/* Keeps a node's own problem, such as no_leader or a bad certificate, as the cause of a failure while the other nodes are
+ * unreachable. */
 static void record_cause(struct watch *watch, const struct nodes_entry *node) {
     struct raftclient *client = watch->client;
-    if (strcmp(client->problem.code, "unreachable") != 0) {
+    if (strcmp(client->problem.code, "unreachable") != 0 || (node->barred && watch->cause_url[0] == '\0')) {
         watch->cause = client->problem;
         snprintf(watch->cause_url, sizeof watch->cause_url, "%s", client->problem.code[0] != '\0' ? node->url : "");
     } else if (strcmp(watch->cause_url, node->url) == 0 && clock_ms() < watch->give_up_ms) {

@@ -120,6 +120,7 @@ static const char *const cures_of_unreachable[] = {
     [EXCHANGE_KEY_USAGE] = "; the node's certificate and --tls-cert need keyUsage digitalSignature: reissue them",
     [EXCHANGE_OWN_FILES] =
         "; --tls-cert and --tls-key must be a pair in PEM, unencrypted, without an empty SAN or explicit curve parameters",
+    [EXCHANGE_OWN_AUTHORITIES] = "; --tls-ca or RAFTCTL_TLS_CA must name a file of certificates in PEM",
     [EXCHANGE_NO_AUTHORITY] = "; name its certificate authority with --tls-ca or RAFTCTL_TLS_CA",
 };
 

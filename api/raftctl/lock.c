@@ -117,6 +117,7 @@ static enum lease_result propose_txn(struct raftclient *client, char *command, u
                                                .takes_timeout = true,
                                                .attempt_ms = attempt_ms};
     struct json_span object, result;
+    client->has_fixed_attempts = true; /* A response that trickles must not use up the time for other nodes. */
     const struct raftclient_answer *response = raftclient_call(client, &request);
     free(command);
     if (response->outcome != RAFTCLIENT_DONE || !json_scan(response->body, response->body_size, &object, NULL) ||

@@ -22,6 +22,8 @@ START_TEST(wrong_options_are_refused_in_a_line) {
     refuses("http://a", (struct raftclient_options){.token = "a\r\nX: y"}, "a token is");
     refuses("http://a", (struct raftclient_options){.attempt_ms = 60001}, "60 s");
     refuses("http://a", (struct raftclient_options){.tls_ca = "/no/such/file"}, "/no/such/file");
+    refuses("https://a", (struct raftclient_options){.tls_ca = "/dev/null"}, "authorities from /dev/null");
+    refuses("https://a", (struct raftclient_options){.tls_ca = "/proc/version"}, "it has no certificate");
     refuses("http://a", (struct raftclient_options){.tls_cert = "/dev/null"}, "needs a key");
     refuses("http://a", (struct raftclient_options){.tls_key = "/dev/null"}, "needs a key");
     refuses("http://a", (struct raftclient_options){.size = 1}, "size field of the options is not set");
