@@ -56,6 +56,19 @@ class FollowTest(ConsumerTest):
         self.wait_values("12")
         self.assertEqual(self.read("log").count("an outage has begun"), 2)
 
+    def test_a_stale_start_keeps_a_file_until_a_majority_confirms_the_value(self):
+        cluster = self.begin(3)
+        self.put("app/A", "1")
+        cluster.wait_equal()
+        for node in cluster.nodes[1:]:
+            node.kill()
+        (self.folder / "file").write_text("newer")
+        self.launch("get", "app/A", "--watch", "--to", "file", "--consistency", "stale")
+        self.wait_log("an outage has begun")
+        self.assertEqual(self.read("file"), "newer")
+        cluster.nodes[1].start()
+        wait_for(lambda: self.read("file") == "1", "the file has the confirmed value")
+
     def test_a_rejected_token(self):
         token = "a-1-0123456789ab"
         cluster = self.begin(tokens=f"admin {token}\n", token=token)

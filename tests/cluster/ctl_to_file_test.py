@@ -23,7 +23,7 @@ class OnceTest(ConsumerTest):
             self.put("key", value)
             for _ in range(2):
                 ran = self.ctl(*GET, "--then", 'echo "$#" >>seen', within=["sh", "-c", 'umask 277; exec "$@"', "sh"])
-            self.assertEqual((ran.stdout, ran.stderr, self.read("seen")), (b"", b"", "0\n"))
+            self.assertEqual((ran.stdout, ran.stderr, self.read("seen")), (b"", b"", "0\n0\n"))
             self.assertEqual((self.folder / "file").read_bytes(), value)
             self.assertEqual((self.folder / "file").stat().st_mode & 0o7777, 0o600)
             self.assertEqual(sorted(os.listdir(self.folder)), ["file", "seen"])
@@ -82,7 +82,8 @@ class OnceTest(ConsumerTest):
     def test_a_failing_command_fails_the_call(self):
         self.begin()
         self.put("key", "1")
-        self.assertIn(b"exit code 9", self.ctl(*GET, "--then", "exit 9", code=FAILED).stderr)
+        for _ in range(2):  # The retry finds the file up to date.
+            self.assertIn(b"exit code 9", self.ctl(*GET, "--then", "exit 9", code=FAILED).stderr)
 
 
 class WatchTest(ConsumerTest):

@@ -124,7 +124,8 @@ int exec_run(struct ctl *ctl) {
     }
     struct supervisor supervisor = {
         .ctl = ctl, .scope = {.key = options->key_prefix, .is_prefix = true}, .latest_ms = NEVER, .settled_ms = NEVER};
-    int code = follow_read(ctl, supervisor.scope, &supervisor.newest);
+    bool is_stale;
+    int code = follow_read(ctl, supervisor.scope, &supervisor.newest, &is_stale);
     if (code == CTL_DONE) {
         supervisor.descriptors = child_list_descriptors();
         supervisor.variables = create_variables(&supervisor);

@@ -99,7 +99,8 @@ static bool read_file(struct walk *walk, int file) {
 
 static bool read_item(struct walk *walk, int parent, const char *name, unsigned type);
 
-/* Returns nullptr, or the reason why a link must not lead to the absolute path `target`. */
+/* Returns nullptr, or the reason why a link must not lead to the absolute path `target`. Names that begin with two dots are
+ * allowed, because Kubernetes links the files of a volume through "..data". */
 static const char *check_link_target(const struct walk *walk, const char *target) {
     const size_t size = strcmp(walk->root, "/") == 0 ? 0 : strlen(walk->root);
     if (strncmp(target, walk->root, size) != 0 || (target[size] != '/' && target[size] != '\0')) {

@@ -71,7 +71,7 @@ static const struct raftclient_answer *read_state(const struct ctl *ctl, struct 
 
 /* Tries the majority first, because the node that responds first may have been cut off for long. */
 static const struct raftclient_answer *read_stale_state(const struct ctl *ctl, struct follow_scope scope,
-                                                        struct cow_tree *state) {
+                                                        struct cow_tree *state, bool *out_is_stale) {
     struct options options = *ctl->options;
     options.consistency = RAFTCLIENT_LINEARIZABLE;
     raftclient_set_timeout(ctl->client, MIN(OUTAGE_MS, ctl->client->timeout_ms));
@@ -83,20 +83,22 @@ static const struct raftclient_answer *read_stale_state(const struct ctl *ctl, s
     options.consistency = RAFTCLIENT_STALE;
     options.min_index = MAX(options.min_index, 1); /* A node that has applied nothing has no state to start from. */
     response = read_state(ctl, scope, &options, state);
-    if (response->outcome == RAFTCLIENT_DONE) {
+    *out_is_stale = response->outcome == RAFTCLIENT_DONE;
+    if (*out_is_stale) {
         ctl_note("no majority responds, so the keys come from %s, and may be out of date", response->node_url);
     }
     return response;
 }
 
-int follow_read(struct ctl *ctl, struct follow_scope scope, struct cow_tree *out_state) {
+int follow_read(struct ctl *ctl, struct follow_scope scope, struct cow_tree *out_state, bool *out_is_stale) {
+    *out_is_stale = false;
     *out_state = (struct cow_tree){};
     if (!request_check_key(scope.key, scope.is_prefix)) {
         return CTL_WRONG_OPTION;
     }
     ctl->client->watch_silence_ms = SILENCE_MS;
     const bool may_be_stale = ctl->options->consistency == RAFTCLIENT_STALE;
-    const int code = request_judge(ctl, may_be_stale ? read_stale_state(ctl, scope, out_state)
+    const int code = request_judge(ctl, may_be_stale ? read_stale_state(ctl, scope, out_state, out_is_stale)
                                                      : read_state(ctl, scope, ctl->options, out_state));
     ctl_keep_nodes(ctl);
     raftclient_destroy(ctl->client);
@@ -259,7 +261,8 @@ struct follow *follow_start(const struct ctl *ctl, struct follow_scope scope) {
 
 /* -- The caller's side -- */
 
-static void report_deletions(const struct cow_tree *before, const struct cow_tree *after) {
+static void report_deletions(struct follow_scope scope, const struct cow_tree *before, const struct cow_tree *after) {
+    const char *until = scope.is_prefix ? " until the next restart" : "";
     char name[OUTPUT_NAME_SIZE];
     uint64_t count = 0;
     struct cow_cursor cursor = cow_cursor_seek(before, "", 0, false);
@@ -269,11 +272,11 @@ static void report_deletions(const struct cow_tree *before, const struct cow_tre
         }
     }
     if (count == 1) {
-        fatal_message_print("raftctl: the key '%s' was deleted, or has expired; keeping its last value\n", name);
+        fatal_message_print("raftctl: the key '%s' was deleted, or has expired; keeping its last value%s\n", name, until);
     } else if (count > 1) {
         fatal_message_print("raftctl: the key '%s' and %" PRIu64
-                            " more were deleted, or have expired; keeping their last values\n",
-                            name, count - 1);
+                            " more were deleted, or have expired; keeping their last values%s\n",
+                            name, count - 1, until);
     }
 }
 
@@ -289,7 +292,7 @@ bool follow_update(struct follow *follow, struct cow_tree *state) {
     follow->is_new = false;
     pthread_mutex_unlock(&follow->mutex);
     if (differs) {
-        report_deletions(state, &copy);
+        report_deletions(follow->scope, state, &copy);
         cow_tree_clear(state);
         *state = copy;
     }

@@ -18,10 +18,10 @@ struct follow_scope {
     bool is_prefix;
 };
 
-/* Reads the first state. With --consistency stale, any node's state serves if no majority responds. Returns an exit code,
- * and prints the cause of a failure. A state without keys is a failure. Destroys the client of `ctl`, so that
- * no program inherits its connection. */
-int follow_read(struct ctl *ctl, struct follow_scope scope, struct cow_tree *out_state);
+/* Reads the first state. With --consistency stale, any node's state serves if no majority responds, which sets
+ * `*out_is_stale`. Returns an exit code, and prints the cause of a failure. A state without keys is a failure. Destroys the
+ * client of `ctl`, so that no program inherits its connection. */
+int follow_read(struct ctl *ctl, struct follow_scope scope, struct cow_tree *out_state, bool *out_is_stale);
 
 /* Starts a thread that follows the keys until the process ends, and logs the start and the end of each outage. Returns NULL
  * after printing the cause. The thread has connections of its own, and begins with the nodes that follow_read knew. */

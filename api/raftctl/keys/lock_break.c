@@ -14,7 +14,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 constexpr int POLL_MS = 100;
 constexpr char BROKEN[] = "{\"broken\":true}";
@@ -22,9 +21,10 @@ constexpr char BROKEN[] = "{\"broken\":true}";
 struct broken_lock {
     struct ctl *ctl;
     const char *key;
-    char name[OUTPUT_NAME_SIZE]; /* The key, formatted for messages. */
-    uint64_t modified;           /* The key's version at the last read; 0: it does not exist. */
-    bool is_broken;              /* The key has the value BROKEN. */
+    char name[OUTPUT_NAME_SIZE];   /* The key, formatted for messages. */
+    char holder[OUTPUT_NAME_SIZE]; /* Its value at the last read, formatted likewise. */
+    uint64_t modified;             /* The key's version at the last read; 0: it does not exist. */
+    bool is_broken;                /* The key has the value BROKEN. */
     bool expires;
     uint64_t left_s; /* Time until the key expires, rounded up. */
 };
@@ -50,8 +50,9 @@ static const struct raftclient_answer *read_lock(struct broken_lock *lock) {
     const struct json_span result = {response->result, response->result_size};
     uint64_t expires_ms = 0;
     uint64_t now_ms = 0;
-    struct json_span value;
+    struct json_span value = json_span_of("null");
     lock->is_broken = json_member(result, "value", &value) && json_equal(value, json_span_of(BROKEN));
+    output_format_name(value, lock->holder);
     lock->modified = 0;
     json_member_uint64(result, "modified", UINT64_MAX, &lock->modified);
     json_member_uint64(result, "now_ms", UINT64_MAX, &now_ms);
@@ -131,9 +132,7 @@ int lock_break_run(struct ctl *ctl) {
         return code;
     }
     ctl->changed = true;
-    if (isatty(STDERR_FILENO)) {
-        ctl_note("waiting up to %" PRIu64 " s, until the holder's time has run out", lock.left_s);
-    }
+    ctl_note("the holder was %s; its time runs out within %" PRIu64 " s", lock.holder, lock.left_s);
     if (!wait_for_expiry(&lock)) {
         return ctl_error(CTL_UNKNOWN,
                          "the lock '%s' is broken, but stays taken for up to %" PRIu64

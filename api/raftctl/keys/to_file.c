@@ -10,6 +10,7 @@
 
 #include <spawn.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 constexpr struct timespec POLL_INTERVAL = {.tv_sec = 1}; /* Also the time until a failed write is repeated. */
 
@@ -109,8 +110,9 @@ static bool run_command(struct writer *writer) {
 
 /* -- The file -- */
 
-/* Writes the value, if the key exists, and runs the command if the file has changed. Returns false if either fails. Logs a
- * write that keeps failing only once. */
+/* Writes the value, if the key exists, and runs the command if the file has changed. Without --watch, it always runs the
+ * command, which may have failed in an earlier call. Returns false if either fails. Logs a write that keeps failing only
+ * once. */
 static bool update_file(struct writer *writer) {
     const struct options *options = writer->options;
     const struct json_span key = json_span_of(options->arguments[0]);
@@ -122,7 +124,7 @@ static bool update_file(struct writer *writer) {
         fatal_message_print("raftctl: %.1000s cannot be written: %s\n", options->to_file, error);
     }
     memcpy(writer->error, error, sizeof error);
-    if (result != TARGET_FILE_REPLACED) {
+    if (result == TARGET_FILE_FAILED || (result == TARGET_FILE_EQUAL && (options->watch || pair == nullptr))) {
         return result == TARGET_FILE_EQUAL;
     }
     if (options->watch) {
@@ -146,7 +148,12 @@ int to_file_run(struct ctl *ctl) {
     const struct options *options = ctl->options;
     const struct follow_scope scope = {.key = options->arguments[0]};
     struct writer writer = {.options = options};
-    int code = follow_read(ctl, scope, &writer.state);
+    bool is_stale;
+    int code = follow_read(ctl, scope, &writer.state, &is_stale);
+    if (is_stale && access(options->to_file, F_OK) == 0) {
+        ctl_note("%s stays as it is, because it may be newer", options->to_file);
+        cow_tree_clear(&writer.state);
+    }
     if (code == CTL_DONE) {
         block_signals(&writer);
         code = update_file(&writer) ? CTL_DONE : CTL_FAILED;
