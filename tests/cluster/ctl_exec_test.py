@@ -37,6 +37,7 @@ class StartTest(ConsumerTest):
             self.put("apple", "outside")
             self.put("app/", "")
             expected = {**self.environment, **values, "JSON": '{"a":[1]}'}
+            self.environment["RAFTCTL_TOKEN"] = "not-for-the-program"
             self.assertEqual(self.variables(), {name.encode(): value.encode() for name, value in expected.items()})
             self.assertEqual(os.listdir(self.folder), [])
 

@@ -70,7 +70,7 @@ class OnceTest(ConsumerTest):
         then = ("--then", "touch ran", "--watch")
         self.assertIn(b"key_not_found", self.ctl(*GET, *then, code=FAILED).stderr)
         self.put("key", "longer than the limit")
-        for arguments in ((*GET, "--prefix"), (*GET, "--raw"), (*GET, "--output", "json"), ("get", "key", *then)):
+        for arguments in ((*GET, "--prefix"), (*GET, "--raw"), (*GET, "--output", "json"), ("get", "key", *then), ("get", "key", "--to", "-")):
             self.ctl(*arguments, code=WRONG)
         for path, cause in (("pipe", b"not a regular file"), (".", b"not a regular file"), ("no/file", b"No such file")):
             self.assertIn(cause, self.ctl("get", "key", "--to", path, *then, code=FAILED).stderr)

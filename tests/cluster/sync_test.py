@@ -295,6 +295,14 @@ class GuardTest(SyncCase):
         self.assert_rejects(f"new={'x' * 60000}", "--max-state-bytes")
         self.assertEqual(len(self.sync(f"new={'x' * 60000}", "--prune")[0]), 21)
 
+    def test_a_full_cluster_takes_only_a_sync_in_which_no_key_grows(self):
+        self.start("hashmap", "--max-command-bytes", "64KiB", "--max-state-bytes", "1MiB")
+        for number in range(18):
+            self.ctl("put", f"app/k{number}", "x" * 60000)
+        for options in (["--dry-run"], []):
+            self.assertIn("delete keys", self.sync("k0=1\nnew=1", "--prune", *options, code=FAILED)[1])
+        self.assertEqual(len(self.sync("k0=1", "--prune")[0]), 18)
+
     def test_a_dry_run_needs_only_a_read_token(self):
         for machine in MACHINES:
             with self.subTest(machine):

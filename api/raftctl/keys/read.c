@@ -223,6 +223,9 @@ int get_run(struct ctl *ctl) {
     if (options->to_file != nullptr && (options->prefix || options->raw || options->json)) {
         return ctl_wrong("--to writes the exact value of one key, so it excludes --prefix, --raw and --output json");
     }
+    if (options->to_file != nullptr && strcmp(options->to_file, "-") == 0) {
+        return ctl_wrong("--to takes a file; for standard output, use --raw");
+    }
     return options->to_file != nullptr ? to_file_run(ctl) : read_keys(ctl, options->prefix);
 }
 

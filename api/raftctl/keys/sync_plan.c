@@ -142,7 +142,9 @@ static int64_t measure_entry(struct sync_plan *plan, const struct entry *entry) 
 static void add_change(struct sync_plan *plan, struct sync_change change) {
     plan->changes = memory_grow(plan->changes, &plan->capacity, plan->count + 1, sizeof *plan->changes);
     plan->changes[plan->count++] = change;
-    plan->growth += measure_entry(plan, &change.after) - measure_entry(plan, &change.before);
+    const int64_t growth = measure_entry(plan, &change.after) - measure_entry(plan, &change.before);
+    plan->growth += growth;
+    plan->has_growing_key = plan->has_growing_key || growth > 0;
 }
 
 static void plan_wanted_key(struct sync_plan *plan, struct sync_change change) {

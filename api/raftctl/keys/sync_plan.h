@@ -34,6 +34,7 @@ struct sync_plan {
     uint64_t expiring_count;  /* Keys of the source that are left out, because they have a TTL there or in the cluster. */
     uint64_t extra_count;     /* Keys without a TTL that only the cluster has, and that stay. */
     int64_t growth;           /* Bytes that the changes add to the state. */
+    bool has_growing_key;     /* Some change adds bytes. */
     struct entry_bytes storage[2]; /* Scratch space for two values, like `texts`. */
     struct json_writer texts;
 };

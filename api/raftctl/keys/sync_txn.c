@@ -95,7 +95,8 @@ bool sync_txn_write(const struct sync_plan *plan, struct json_writer *command) {
     if (!check_values(plan)) {
         return false;
     }
-    if (target_exceeds_quota(target, plan->growth)) {
+    /* A full cluster rejects a txn in which any key grows, whatever else it deletes. */
+    if (target_exceeds_quota(target, plan->growth) || target_exceeds_quota(target, plan->has_growing_key ? 1 : 0)) {
         return input_fail(
             plan->input, 0, nullptr,
             "the keys do not fit beside the present ones; delete keys, or raise the quota (--max-state-bytes)");

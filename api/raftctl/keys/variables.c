@@ -62,7 +62,10 @@ char **variables_create(const struct cow_tree *keys, size_t prefix_size, const c
     }
     char **variables = (char **)memory_zalloc((inherited + cow_tree_count(keys) + 1) * sizeof(char *));
     for (size_t i = 0; i < inherited; i++) {
-        if (cow_tree_get_suffix(keys, prefix_size, environ[i], strcspn(environ[i], "=")) == nullptr) {
+        const struct json_span name = {environ[i], strcspn(environ[i], "=")};
+        /* The program may show its variables, as on a page for debugging, so it does not get raftctl's token. */
+        if (!json_span_is(name, "RAFTCTL_TOKEN") &&
+            cow_tree_get_suffix(keys, prefix_size, name.data, name.size) == nullptr) {
             variables[count++] = memory_text(environ[i], strlen(environ[i]));
         }
     }
