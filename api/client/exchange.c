@@ -84,7 +84,7 @@ struct course {
     const struct exchange_request *request;
     struct exchange_answer *answer;
     size_t read;           /* Of the request's body. */
-    size_t unacknowledged; /* Bytes in the kernel's send queue, at the last look. */
+    size_t unacknowledged; /* Bytes in the kernel's send queue, when it was last sampled. */
     uint64_t begun_ms;
     uint64_t moved_ms; /* When bytes last moved, in either direction. */
     bool enough, too_large;
@@ -286,7 +286,7 @@ static void prepare(struct course *course, struct curl_slist *lines, char *error
     }
 }
 
-/* Records whether a large body has moved on. `read_before` is how much of it libcurl had taken at the last look.
+/* Records whether a large body has moved on. `read_before` is how much of it libcurl had taken at the last sample.
  *
  * The kernel takes megabytes at once, and sends them long after libcurl is done, so its queue counts too. With a frozen
  * node, both stand still as soon as the buffers are full. */
