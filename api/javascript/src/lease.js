@@ -3,7 +3,7 @@ import { checkDuration } from "./arguments.js";
 import { makeSet } from "./commands.js";
 import { UnknownOutcome } from "./errors.js";
 import { makeRandomId, startStopwatch } from "./platform.js";
-import { FIRST_ATTEMPT_MS } from "./retry.js";
+import { FIRST_ATTEMPT_MS, Retry } from "./retry.js";
 import { requireResult } from "./transport.js";
 
 /** @typedef {import("./transport.js").Options} Options */
@@ -26,6 +26,8 @@ export class Lease {
   #released;
   /** Returns the time since the last successful renewal was sent. */
   ageMs = () => Infinity;
+  /** @type {Retry | undefined} The attempts of a renewal that has not succeeded. */
+  renewal;
 
   /**
    * @param {import("./transport.js").Transport} transport @param {string} key @param {unknown} value
@@ -67,11 +69,13 @@ export class Lease {
    * node would use up its timeout.
    * @param {Options & {isFirst?: boolean}} options @param {number} [modified] @returns {Promise<boolean>}
    */
-  async renew({ isFirst, ...options }, modified) {
+  async renew({ isFirst, timeoutMs = this.timeoutMs, signal }, modified) {
     const key = this.#key;
     const command = { op: "txn", if: [{ key, equals: this.#value, modified }], then: [{ op: "touch", key, ttl_ms: this.ttlMs }] };
     const attemptMs = isFirst && this.ttlMs * ATTEMPT > FIRST_ATTEMPT_MS ? undefined : this.ttlMs * ATTEMPT;
-    const { result, ageMs } = await this.#transport.post("/v1/propose", command, { ...options, role: "renewal", attemptMs });
+    this.renewal = new Retry(this.#transport.nodes, timeoutMs, attemptMs);
+    const { result, ageMs } = await this.#transport.post("/v1/propose", command, { signal, role: "renewal", retry: this.renewal });
+    this.renewal = undefined;
     if (result.succeeded) this.ageMs = ageMs;
     return result.succeeded;
   }

@@ -3,9 +3,9 @@
 // The holder counts the TTL from before it sent a renewal, and the cluster from when it applied it. So the holder signals a loss
 // before another client can acquire the lock. If the holder is paused past that time, only the fencing token protects the data.
 import { checkDuration } from "./arguments.js";
-import { Conflict, LockLost, Rejected } from "./errors.js";
+import { Conflict, LockLost, Rejected, Unavailable, UnknownOutcome } from "./errors.js";
 import { Lease, RENEW_AFTER } from "./lease.js";
-import { makeRandomId, startStopwatch } from "./platform.js";
+import { loadNodeModule, makeRandomId, startStopwatch } from "./platform.js";
 import { Scope, sleep } from "./scope.js";
 import { Stream } from "./stream.js";
 import { makeKeyTopic } from "./topics.js";
@@ -14,6 +14,7 @@ const CLOCK_POLL_MS = 250; // Timers stand still while the machine is suspended.
 const LOST_AFTER = 4 / 5; // A fraction of the TTL.
 
 const KEY_IS_GONE = "its key has expired, or another client has changed it";
+const REPLACED = "another cluster has replaced the one that granted it";
 
 /** One use of a lock, from the wait to the release. */
 export class Lock {
@@ -21,6 +22,7 @@ export class Lock {
   #key;
   #lease;
   #waitMs;
+  #sameCluster;
   /** Aborts when the lock is lost or released. */
   #held;
   /** Aborts with `#held`, and with the caller's signal. */
@@ -30,9 +32,11 @@ export class Lock {
   constructor(transport, key, { ttlMs, waitMs = Infinity, timeoutMs, signal }) {
     this.#transport = transport;
     this.#key = key;
-    this.#lease = new Lease(transport, key, { id: makeRandomId() }, { ttlMs, timeoutMs });
+    const holder = { host: loadNodeModule("os")?.hostname(), pid: loadNodeModule("process")?.pid, id: makeRandomId() };
+    this.#lease = new Lease(transport, key, holder, { ttlMs, timeoutMs });
     this.#waitMs = checkDuration("waitMs", waitMs, 0);
-    this.#held = new Scope(transport.closed, transport.sameCluster);
+    this.#sameCluster = transport.sameCluster;
+    this.#held = new Scope(transport.closed, this.#sameCluster);
     this.#wanted = new Scope(this.#held.signal, signal);
   }
 
@@ -49,7 +53,7 @@ export class Lock {
       this.#watchClock();
       const result = await block({ fence, signal: this.#makeBlockSignal() });
       this.#throwIfLost();
-      if (!(await this.release())) throw new LockLost(this.#key, KEY_IS_GONE);
+      if (!(await this.release()) || this.#sameCluster.aborted) throw this.#makeLoss(KEY_IS_GONE);
       return result;
     } finally {
       await this.release();
@@ -67,7 +71,7 @@ export class Lock {
     const controller = new AbortController();
     this.#wanted.signal.addEventListener("abort", () => {
       const { reason } = this.#wanted.signal;
-      controller.abort(this.#held.signal.aborted ? new LockLost(this.#key, reason) : reason);
+      controller.abort(this.#held.signal.aborted ? this.#makeLoss(reason) : reason);
     });
     const { signal } = controller;
     const isAborted = () => {
@@ -87,9 +91,8 @@ export class Lock {
     const ticket = { name: `lock\0${this.#key}` };
     try {
       for (;;) {
-        const fence = await this.#lease.create(options);
-        // A retry repeats the first result, even if the key has expired since. Only a renewal proves that the lock is held.
-        if (fence !== undefined && (await this.#lease.renew({ ...options, isFirst: true }, fence))) return fence;
+        const fence = await this.#tryAcquire(options);
+        if (fence !== undefined) return fence;
 
         const leftMs = this.#waitMs - waitedMs();
         if (leftMs > 0 && !(await this.#transport.contenders.wait(ticket, leftMs, options.signal))) throw this.#makeConflict();
@@ -99,9 +102,27 @@ export class Lock {
         }
         await this.#waitForChange(other.modified, this.#waitMs - waitedMs());
       }
+    } catch (error) {
+      throw error instanceof UnknownOutcome ? error.cause : error; // The release undoes the write.
     } finally {
       this.#transport.contenders.leave(ticket);
     }
+  }
+
+  /**
+   * Creates the key, and renews it until it is fresh. The response to a retry reports success even if it has expired since.
+   * @param {{timeoutMs: number, signal: AbortSignal}} options
+   */
+  async #tryAcquire(options) {
+    const fence = await this.#lease.create(options);
+    if (fence === undefined) return undefined;
+    const elapsedMs = startStopwatch();
+    for (let isFirst = true; this.#lease.ageMs() >= this.#lease.ttlMs * RENEW_AFTER; isFirst = false) {
+      const timeoutMs = options.timeoutMs - elapsedMs();
+      if (timeoutMs <= 0) throw new Unavailable("timeout", "the call has timed out");
+      if (!(await this.#lease.renew({ ...options, timeoutMs, isFirst }, fence))) return undefined;
+    }
+    return fence;
   }
 
   #makeConflict() {
@@ -147,10 +168,17 @@ export class Lock {
 
   #throwIfLost() {
     this.#checkClock(); // Other code may have kept the timers from running.
-    if (this.#held.signal.aborted) throw new LockLost(this.#key, this.#held.signal.reason);
+    if (this.#held.signal.aborted) throw this.#makeLoss(this.#held.signal.reason);
+  }
+
+  /** @param {unknown} reason */
+  #makeLoss(reason) {
+    return new LockLost(this.#key, this.#sameCluster.aborted ? REPLACED : reason);
   }
 
   #checkClock() {
-    if (this.#lease.ageMs() >= this.#lease.ttlMs * LOST_AFTER) this.#held.abort("it was not renewed in time");
+    if (this.#lease.ageMs() < this.#lease.ttlMs * LOST_AFTER) return;
+    const cause = this.#lease.renewal?.cause;
+    this.#held.abort(`it was not renewed in time${cause ? `: ${cause.message}` : ""}`);
   }
 }

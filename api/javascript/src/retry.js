@@ -32,8 +32,8 @@ export class Retry {
   #badCertificates = 0;
   /** The longest `Retry-After` of this round. */
   #retryAfterMs = 0;
-  /** @type {Rejected | undefined} The last error with a status, which explains more than a dead node does. */
-  #responseError;
+  /** @type {Rejected | undefined} The last error. One with a status stays, since it explains more than a dead node does. */
+  cause;
   /** The time that the node gets for the present attempt. */
   attemptMs = 0;
 
@@ -123,7 +123,7 @@ export class Retry {
     this.#node = next;
 
     const backoffMs = choosePauseMs(this.#round);
-    if (failure.error.status !== undefined) this.#responseError = failure.error;
+    if (failure.error.status !== undefined || this.cause?.status === undefined) this.cause = failure.error;
     if (this.#failures % count === 0) this.#retryAfterMs = 0;
     this.#retryAfterMs = Math.max(this.#retryAfterMs, failure.retryAfterMs);
     this.#failures++;
@@ -132,6 +132,6 @@ export class Retry {
     const leftMs = this.leftMs;
     await sleep(Math.min(pauseMs, leftMs), signal);
     signal.throwIfAborted();
-    if (pauseMs >= leftMs || this.leftMs <= 0) throw this.#responseError ?? failure.error;
+    if (pauseMs >= leftMs || this.leftMs <= 0) throw this.cause;
   }
 }

@@ -8,6 +8,7 @@ import { Scope } from "./scope.js";
 import { EventParser } from "./sse.js";
 
 const SILENCE_MAX_MS = 20_000; // A node sends at least a comment every 15 s.
+const FINAL_STATUSES = [401, 403, 422]; // The errors that end even a stream that has worked before.
 const RECONNECT = new Error("the owner of the stream needs a new connection");
 // A node has opened a stream, but sent no event in time. The query may just be slow, so other calls stay at that node.
 const LATE_EVENT = Object.assign(new Error("the first event is late"), { name: "AbortError" });
@@ -112,7 +113,7 @@ export class Stream {
     const failure = classifyException(this.#retry.url, thrown);
     this.error = failure.error;
     const { code, status } = failure.error;
-    if (status !== undefined && this.#topic.finalStatuses.includes(status)) throw failure.error;
+    if (status !== undefined && FINAL_STATUSES.includes(status)) throw failure.error;
     if (code === "wrong_cluster") this.#lastId = "";
     else if (!this.#isEstablished) this.#retry.throwIfFinal(failure);
     if (status === 429) this.#warnIfOverdue(failure.error);

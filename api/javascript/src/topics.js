@@ -5,21 +5,29 @@ import { decode, encode } from "./json.js";
 /**
  * @template E
  * @typedef {object} Topic
- * @property {number[]} finalStatuses The errors that end even a stream that has worked before.
  * @property {(lastId: string, seenIndex: number) => HttpRequest} makeRequest A healthy node must respond to it with an event.
  * @property {(type: string, data: string) => E | undefined} parseEvent Returns `undefined` for an unknown type.
  * @property {(id: string) => boolean} acceptEvent Records that an event has arrived. Returns false if the caller has it already.
  */
 
-const KEY_EVENTS = ["reset", "put", "delete", "synced"];
+const KEY_EVENTS = new Map([["reset", []], ["put", ["key", "value", "modified"]], ["delete", ["key"]], ["synced", ["index"]]]);
+
+/** @param {string} data @param {string[]} members Those that the event must have. */
+function decodeEvent(data, members) {
+  const event = decode(data);
+  if (members.some((member) => event?.[member] === undefined)) throw new SyntaxError("the event lacks a member");
+  return event;
+}
 
 /** @param {{key: string, prefix?: "true"}} keys @returns {Topic<import("../raftd.js").WatchEvent>} */
 export function makeKeyTopic(keys) {
   const parameters = { ...keys, watch: "true" };
   return {
-    finalStatuses: [401, 403],
     makeRequest: (lastId) => ({ path: "/v1/kv/", parameters, headers: { ...(lastId ? { "Last-Event-ID": lastId } : {}) } }),
-    parseEvent: (type, data) => (KEY_EVENTS.includes(type) ? { type, ...decode(data) } : undefined),
+    parseEvent(type, data) {
+      const members = KEY_EVENTS.get(type);
+      return members && { type, ...decodeEvent(data, members) };
+    },
     acceptEvent: () => true,
   };
 }
@@ -34,12 +42,10 @@ export function makeQueryTopic(query) {
   /** @type {string | undefined} */
   let fingerprint;
   return {
-    finalStatuses: [401, 403, 422],
     makeRequest: (_, seenIndex) => ({ path: "/v1/query/watch", parameters: { q, min_index: String(seenIndex) }, headers: {}, omitsTimeout: true }),
     parseEvent(type, data) {
       if (type !== "result") return undefined;
-      const { index, term, result } = decode(data);
-      if (typeof index !== "number") throw new SyntaxError("the event has no index");
+      const { index, term, result } = decodeEvent(data, ["index", "result"]);
       return { index, term, result };
     },
     acceptEvent(id) {

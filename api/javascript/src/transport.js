@@ -17,7 +17,7 @@ import { makePlace, SendWindow } from "./window.js";
 /** @typedef {import("./window.js").Place} Place */
 /**
  * @typedef {object} InternalOptions
- * @property {number} [attemptMs] A fixed timeout for each attempt.
+ * @property {Retry} [retry] Replaces the usual attempts and the timeout.
  * @property {"renewal" | "release"} [role] A renewal is never queued. A release works while the client closes.
  * @property {AbortSignal} [sameCluster] The transport's `sameCluster` at an earlier call that this one depends on.
  */
@@ -123,7 +123,7 @@ export class Transport {
     if (idempotencyKey) request.headers["Idempotency-Key"] = idempotencyKey;
     request.parameters = { ...request.parameters, ...this.makeReadParameters(consistency) };
 
-    const retry = new Retry(this.nodes, timeoutMs, options.attemptMs);
+    const retry = options.retry ?? new Retry(this.nodes, timeoutMs);
     const race = new Race(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
     const isQuery = path !== "/v1/propose";
     const place = isQuery || options.role ? undefined : makePlace(body, retry.leftMs);

@@ -28,6 +28,7 @@ class Lease(ABC):
         self._ttl = ttl
         self._timeout = timeout
         self._renewed = -math.inf  # When the last successful renewal was sent.
+        self._renewal: Retry | None = None  # The attempts of a renewal that has not succeeded.
         self._may_own_key = False
         self._unsettled: str | None = None  # The idempotency key of a creation that may still arrive.
         self._taken_away = False  # True if the deletion found that another client had changed the key.
@@ -83,9 +84,10 @@ class Lease(ABC):
         """
         command = self._build_if_owned({"op": "touch", "key": self.key, **encode_ttl(self._ttl)}, fence)
         attempt_timeout = self._ttl * ATTEMPT_TIMEOUT
-        retry = Retry(self._transport.rotation, timeout, None if first and attempt_timeout > FIRST_TIMEOUT else attempt_timeout)
+        retry = self._renewal = Retry(self._transport.rotation, timeout, None if first and attempt_timeout > FIRST_TIMEOUT else attempt_timeout)
         sent = read_clock()
         response = await self._transport.call(Request("/v1/propose", encode_json(command), queue=None), retry, scope)
+        self._renewal = None
         if response.result["succeeded"]:
             self._renewed = sent
         return bool(response.result["succeeded"])

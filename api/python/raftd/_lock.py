@@ -8,9 +8,9 @@ import socket
 import threading
 import time
 from contextlib import closing, suppress
-from typing import Literal
+from typing import Literal, cast
 
-from ._errors import Conflict, LockLost, RaftdError, Rejected, Unavailable
+from ._errors import Conflict, LockLost, RaftdError, Rejected, Unavailable, UnknownOutcome
 from ._lease import RENEW_AFTER, Lease
 from ._queue import Ticket
 from ._runtime import run_blocking
@@ -22,6 +22,8 @@ from ._types import Put, Synced
 LOST_AFTER = 4 / 5  # A fraction of the time to live.
 POLL_INTERVAL = 0.05  # Seconds. Timeouts stand still while the machine is suspended.
 KEY_IS_GONE = "its key has expired, or another client has changed it"
+REPLACED = "another cluster has replaced the one that granted it"
+TOO_LATE = "it was not renewed in time"
 
 
 class LockLease(Lease):
@@ -36,7 +38,10 @@ class LockLease(Lease):
         self._reason = "this process has given it up, or closed its client"  # Applies unless `_lose` ends the renewals.
 
     async def acquire(self, wait: float) -> None:
-        await self._start(self._compete(time.monotonic() + wait))
+        try:
+            await self._start(self._compete(time.monotonic() + wait))
+        except UnknownOutcome as error:  # The release has undone the write, so only the end of its attempts matters.
+            raise cast(Rejected, error.__context__) from None
 
     def is_lost(self) -> bool:
         """Reads the clock, so it is right even if the renewals are stuck, or the process was frozen."""
@@ -46,11 +51,12 @@ class LockLease(Lease):
         if self.renewals.cancelled:
             return True
         if self._transport.cluster is not self._cluster:
-            self._lose("another cluster has replaced the one that granted it")
+            self._lose(REPLACED)
         elif self._transport.scope.cancelled:
             self.renewals.cancel()
         elif self._measure_age() >= LOST_AFTER:
-            self._lose("it was not renewed in time")
+            renewal = self._renewal
+            self._lose(f"{TOO_LATE}: {renewal.cause}" if renewal else TOO_LATE)
         return self.renewals.cancelled
 
     async def wait_lost(self, timeout: float) -> bool:
@@ -67,11 +73,15 @@ class LockLease(Lease):
             raise LockLost(f"the lock {self.key!r} is no longer held: {self._reason}")
 
     async def release(self, *, report_loss: bool = True) -> None:
-        if not self.is_lost():
+        if held := not self.is_lost():
             self._held_until_release = True
         await self.close()
-        if report_loss and (self._taken_away or not self._held_until_release):
-            raise LockLost(f"the lock {self.key!r} was lost before its release: {KEY_IS_GONE if self._taken_away else self._reason}")
+        if held and self._transport.cluster is not self._cluster:
+            self._reason, self._held_until_release = REPLACED, False
+        elif self._taken_away:
+            self._reason, self._held_until_release = KEY_IS_GONE, False
+        if report_loss and not self._held_until_release:
+            raise LockLost(f"the lock {self.key!r} was lost before its release: {self._reason}")
 
     def _lose(self, reason: str) -> None:
         """Ends the renewals. Only the first reason counts."""
@@ -125,7 +135,8 @@ class LockLease(Lease):
                 if age >= RENEW_AFTER and not await self._renew((LOST_AFTER - age) * self._ttl, self.renewals, fence=self.fence):
                     self._lose(KEY_IS_GONE)
         except RaftdError as error:
-            self._lose(f"its renewal has failed: {error}")
+            if not self.is_lost():
+                self._lose(f"{TOO_LATE if isinstance(error, Unavailable) else 'its renewal has failed'}: {error}")
 
 
 class _Loss(threading.Event):

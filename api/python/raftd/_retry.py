@@ -102,7 +102,7 @@ class Retry:
         self._failures = 0
         self._retry_after = 0.0
         self._untrusted: set[int] = set()
-        self._cause = Failure("timeout", "the call has timed out")
+        self.cause = Failure("timeout", "the call has timed out")
 
     @property
     def left(self) -> float:
@@ -122,7 +122,7 @@ class Retry:
         """Returns the next attempt, or raises Unavailable if no time is left."""
         left = self.left
         if left <= 0:
-            raise Unavailable(self._cause.code, self._cause.detail, self._cause.status)
+            raise Unavailable(self.cause.code, self.cause.detail, self.cause.status)
         if not self._started:  # Other calls may have left a failed node while this one was queued.
             self._started, self._position = True, self._rotation.position
         rounds = min(self._failures // len(self._rotation.nodes), 10)
@@ -140,8 +140,8 @@ class Retry:
 
     def advance(self, failure: Failure) -> float:
         """Moves on to the next node, and returns the pause before its attempt."""
-        if failure.status is not None or self._cause.status is None:  # A node's error explains more than a dead node.
-            self._cause = failure
+        if failure.status is not None or self.cause.status is None:  # A node's error explains more than a dead node.
+            self.cause = failure
         count = len(self._rotation.nodes)
         failed, self._position = self._position, (self._position + 1) % count
         if self._rotation.position == failed and not isinstance(failure, LateEvent):  # Another call may have moved on already.

@@ -18,6 +18,7 @@ from ._transport import Request, Transport, encode_consistency, parse_object
 from ._types import Consistency, Response, Synced
 
 MAX_SILENCE = 20.0  # Seconds. A node sends at least a comment every 15 s.
+FINAL_STATUSES = (401, 403, 422)  # The errors that end even a stream that has worked before.
 
 _logger = logging.getLogger("raftd")
 
@@ -138,7 +139,7 @@ class Stream(Generic[E]):
         self.failure = failure
         if failure.code == "wrong_cluster":
             self._last_id = None
-        elif not self._established or failure.status in self._topic.final_statuses:
+        elif not self._established or failure.status in FINAL_STATUSES:
             retry.raise_if_final(failure)
         if failure.status == 429:
             self._warn_if_overdue(attempt, failure)

@@ -10,8 +10,6 @@ E = TypeVar("E", covariant=True)
 
 
 class Topic(Protocol[E]):
-    final_statuses: tuple[int, ...]  # The errors that end even a stream that has worked before.
-
     def build_request(self, last_id: str | None, seen_index: int) -> Request:
         """Returns the request of the next connection. A healthy node must respond to it with an event."""
 
@@ -23,8 +21,6 @@ class Topic(Protocol[E]):
 
 
 class KeyTopic(Topic[Event]):
-    final_statuses = (401, 403)
-
     def __init__(self, key: str, *, prefix: bool) -> None:
         self._parameters = {"key": key, "watch": "", **({"prefix": ""} if prefix else {})}
 
@@ -52,8 +48,6 @@ class QueryTopic(Topic[Response]):
 
     With Last-Event-ID, a node would omit that result, and be as silent as one that cannot serve.
     """
-
-    final_statuses = (401, 403, 422)
 
     def __init__(self, query: object) -> None:
         self._query = encode_json(query).decode()

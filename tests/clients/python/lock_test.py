@@ -134,7 +134,7 @@ class LockTest(ClientTest):
         waiter = start(self.db.lock, "l", ttl=600)
         self.wait_requests("absent")
         self.db.close()
-        self.fails(raftd.UnknownOutcome, None, waiter)
+        self.fails(raftd.Rejected, "closed", waiter)
         self.assertEqual((self.rig.replay("absent").get("code"), self.direct.get("l")), ("key_reused", None))
 
     @only_for_threads

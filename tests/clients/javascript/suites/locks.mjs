@@ -1,4 +1,4 @@
-import { Conflict, LockLost, Rejected, UnknownOutcome } from "../support.mjs";
+import { Conflict, LockLost, Rejected } from "../support.mjs";
 import { check, equal, hold, mustNotRun, parameter, rejects, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1 };
@@ -101,7 +101,7 @@ export const tests = {
   async "an interrupted acquisition is released"({ db, direct, rig }) {
     await rig("fault", { match: "absent", stall_after: 0, times: null });
     const controller = new AbortController();
-    const ended = rejects(db.lock("l", mustNotRun, { ...LONG, signal: controller.signal }), UnknownOutcome);
+    const ended = rejects(db.lock("l", mustNotRun, { ...LONG, signal: controller.signal }), DOMException);
     await waitFor(() => direct.get("l"));
     controller.abort();
     await ended;
@@ -124,7 +124,7 @@ export const tests = {
 
   async "an acquisition that arrives after its release has no effect"({ db, direct, rig, requests }) {
     await rig("fault", { match: "absent", hold: true, forward: false, times: null });
-    const ended = rejects(db.lock("l", mustNotRun, LONG), UnknownOutcome);
+    const ended = rejects(db.lock("l", mustNotRun, LONG), Rejected, "closed");
     await waitFor(async () => (await requests("absent")).length > 0);
     await Promise.all([db.close(), ended]);
     equal([(await rig("replay", { match: "absent" })).code, await direct.get("l")], ["key_reused", undefined]);
