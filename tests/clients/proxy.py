@@ -35,6 +35,11 @@ class Fault:
         return ("\r\n".join(lines).encode() + body)[:self.cut_after]
 
 
+def problem(status: int, code: str, outcome: str = "rejected", **fault: object) -> dict:
+    """Returns the arguments of a Fault that responds with an error of raftd. Only one with an unknown outcome reaches the node."""
+    return {"status": status, "body": {"code": code, "detail": "injected", "outcome": outcome}, "forward": outcome == "unknown", **fault}
+
+
 class Proxy:
     def __init__(self, port, target, record=True, host="127.0.0.1"):
         self.port, self.target, self.record = port, target, record
@@ -140,7 +145,7 @@ class Connection:
                 return
             if not self.fault.forward:
                 if self.fault.status:
-                    self.client.sendall(self.fault.response())
+                    self.send_at_rate(self.fault.response(), self.fault.rate)
                 return
             self.node.sendall(request)
 
@@ -165,7 +170,7 @@ class Connection:
             while data := self.node.recv(65536):
                 fault, passed = self.fault, self.passed
                 if fault.status:
-                    self.client.sendall(fault.response())
+                    self.send_at_rate(fault.response(), fault.rate)
                     break
                 self.passed += len(data)
                 limit = fault.stall_after if fault.cut_after is None else fault.cut_after

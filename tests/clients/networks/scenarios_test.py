@@ -1,4 +1,4 @@
-"""Poor networks that every client must survive. Each scenario runs once for each driver; driver.py describes those."""
+"""Poor networks that every client must survive."""
 
 import shutil
 import socket
@@ -6,18 +6,15 @@ import subprocess
 import tempfile
 import unittest
 from collections import Counter
-from collections.abc import Sequence
 from pathlib import Path
 
-from driver import CLIENTS, Driver
+from driver import LIBRARIES, Call
 from harness import free_ports, wait_for
-from node_logs import LoggedTest
 from proxy import Fault, Proxy
-from rig import Rig
+from scenario import PATIENT_MS, Scenario
 
 NAME = "db.test"
 TIMEOUT_MS = 30_000  # The default of all clients.
-PATIENT_MS = 600_000  # Outlasts every scenario.
 NO_DISCOVERY: dict = {"match": "GET /v1/cluster", "status": 403, "forward": False, "times": None}  # Keeps raftctl at the proxy.
 CAN_MOUNT = shutil.which("unshare") is not None and subprocess.run(
     ["unshare", "-rm", "mount", "--bind", "/etc/hosts", "/etc/hosts"], check=False, capture_output=True).returncode == 0
@@ -28,36 +25,26 @@ def build_large_write(size: int, counter: str = "large") -> object:
     return {"op": "txn", "then": [{"op": "set", "key": "padding", "value": "x" * size}, {"op": "add", "key": counter, "by": 1}]}
 
 
-class Scenario(LoggedTest):
-    """One node. The client has one URL, that of a proxy, as with a load balancer."""
+class OneUrl(Scenario):
+    """The client has one URL, that of a proxy, as with a load balancer."""
 
-    client: str
+    clients = (*LIBRARIES, "raftctl")
+    options = {"count": 1, "extra": ["--allow-host", NAME]}
 
     def setUp(self) -> None:
-        self.rig = Rig(1, extra=["--allow-host", NAME])
-        self.addCleanup(self.rig.close)
+        super().setUp()
         self.rig.fault(**NO_DISCOVERY)
 
-    def start_driver(self, timeout_ms: int, url: str | None = None, prefix: Sequence[str] = ()) -> Driver:
-        driver = Driver(self.client, url or self.rig.proxied[0], timeout_ms, prefix)
-        self.addCleanup(driver.close)
-        driver.wait_started()
-        return driver
 
-    def read(self, key: str) -> object:
-        return self.rig.nodes[0].query({"op": "get", "key": key}, "?timeout=20s").json()["result"].get("value")
-
-
-class FrozenNode(Scenario):
+class FrozenNode(OneUrl):
     def test_long_lock_is_acquired_if_its_first_renewal_gets_no_response(self) -> None:
         self.rig.fault(match="touch", stall_after=0)
-        driver = self.start_driver(TIMEOUT_MS)
-        self.assertEqual(driver.wait(driver.lock("l", ttl_ms=300_000)), "ok")
+        self.db.open("lock", key="l", ttl_ms=300_000).call("close")
         self.assertGreater(len(self.rig.requests("touch")), 1)
 
 
 @unittest.skipUnless(CAN_MOUNT, "another /etc/hosts takes a user namespace")
-class SilentAddress(Scenario):
+class SilentAddress(OneUrl):
     def listen_silently(self, address: tuple[str, int]) -> None:
         """Plays a machine that is off: once the queue of a listener is full, the kernel drops each SYN."""
         self.addCleanup(socket.create_server(address, backlog=0).close)
@@ -80,59 +67,64 @@ class SilentAddress(Scenario):
         proxy = Proxy(port, self.rig.nodes[0].port, host=serving)
         self.addCleanup(proxy.close)
         proxy.add(Fault(**NO_DISCOVERY))
-        driver = self.start_driver(2000, f"http://{NAME}:{port}", self.replace_hosts([silent, serving]))
-        outcomes: list[str] = []
-        while outcomes[-3:] != ["ok"] * 3:  # On a busy machine, any one call may time out, or succeed by the luck of a race.
+        db = self.start_driver(self.replace_hosts([silent, serving])).connect([f"http://{NAME}:{port}"], timeout_ms=2000)
+        outcomes: list[object] = []
+        while outcomes[-3:] != [None] * 3:  # On a busy machine, any one call may time out, or succeed by the luck of a race.
             self.assertLess(len(outcomes), 15, outcomes)
-            outcomes.append(driver.wait(driver.propose({"op": "set", "key": "k", "value": 1})))
+            outcomes.append(db.start("propose", value={"op": "set", "key": "k", "value": 1}).failure())
         self.assertEqual(self.read("k"), 1)
 
 
-class SlowLink(Scenario):
+class SlowLink(OneUrl):
+    clients = LIBRARIES  # A client of the C library makes one call at a time.
+
     def count_attempts(self) -> list[int]:
         """Returns the number of attempts of each large write that has made any."""
         return list(Counter(request["headers"]["idempotency-key"] for request in self.rig.requests("padding")).values())
 
-    def assert_applied_once(self, driver: Driver, writes: list[int]) -> None:
-        self.assertEqual(Counter(map(driver.wait, writes)), {"ok": len(writes)})
+    def assert_applied_once(self, writes: list[Call]) -> None:
+        self.assertEqual([write.failure() for write in writes], [None] * len(writes))
         self.assertEqual(self.read("large"), len(writes))
 
     def test_burst_of_large_writes_is_sent_about_once(self) -> None:
         self.rig.fault(upload_rate=1_500_000, times=None)  # If 32 writes share it, none arrives within its first attempt.
-        driver = self.start_driver(PATIENT_MS)  # With the default, a busy machine could reach the stall timeout.
-        self.assert_applied_once(driver, [driver.propose(build_large_write(150_000)) for _ in range(36)])
+        db = self.connect(timeout_ms=PATIENT_MS)  # With the default, a busy machine could reach the stall timeout.
+        self.assert_applied_once([db.start("propose", value=build_large_write(150_000)) for _ in range(36)])
         self.assertLess(sum(self.count_attempts()), 36 + 16)  # On a busy machine, some attempts time out anyway.
 
     def test_large_writes_that_have_timed_out_together_do_not_retry_together(self) -> None:
         self.rig.fault(match="padding", delay=1.05, status=504, forward=False, times=None)
-        driver = self.start_driver(PATIENT_MS)
-        writes = [driver.propose(build_large_write(150_000)) for _ in range(6)]
+        db = self.connect(timeout_ms=PATIENT_MS)
+        writes = [db.start("propose", value=build_large_write(150_000)) for _ in range(6)]
         wait_for(lambda: max(self.count_attempts()) >= 3, "a write makes its third attempt")
         self.assertLess(sum(attempts > 1 for attempts in self.count_attempts()), 6)
         self.rig.clear()
-        self.assert_applied_once(driver, writes)
+        self.assert_applied_once(writes)
 
     def test_other_calls_pass_large_writes(self) -> None:
         self.rig.fault(match="padding", hold=True, times=None)
-        driver = self.start_driver(PATIENT_MS)
-        held = [driver.propose(build_large_write(20_000)) for _ in range(140)]  # More than any client sends at once.
+        db = self.connect(timeout_ms=PATIENT_MS)
+        held = [db.start("propose", value=build_large_write(20_000)) for _ in range(140)]  # More than any client sends at once.
         wait_for(lambda: len(self.rig.requests("padding")) >= 32, "the link is full")
-        others = [driver.propose({"op": "add", "key": "small", "by": 1}), driver.query({"op": "count"}), driver.lock("l", ttl_ms=60_000)]
-        self.assertEqual([driver.wait(call) for call in others], ["ok"] * 3)
+        others = [db.start("propose", value={"op": "add", "key": "small", "by": 1}), db.start("query", value={"op": "count"}),
+                  db.start("lock", key="l", ttl_ms=60_000)]
+        self.assertEqual([call.failure() for call in others], [None] * 3)
         self.rig.clear()
-        self.assert_applied_once(driver, held)
+        self.assert_applied_once(held)
 
 
-class FailingWrite(Scenario):
+class FailingWrite(OneUrl):
+    clients = LIBRARIES  # A client of the C library makes one call at a time.
+
     def assert_second_write_passes(self, timeout_ms: int) -> None:
-        driver = self.start_driver(PATIENT_MS)
-        failing = driver.propose(build_large_write(1_040_000, "failing"))  # Fills the window.
+        db = self.connect(timeout_ms=PATIENT_MS)
+        failing = db.start("propose", value=build_large_write(1_040_000, "failing"))  # Fills the window.
         wait_for(lambda: self.rig.requests("failing"), "the first write is sent")
-        second = driver.propose(build_large_write(20_000), timeout_ms)
+        second = db.start("propose", value=build_large_write(20_000), timeout_ms=timeout_ms)
         wait_for(lambda: self.read("large") == 1, "the second write is applied")
-        self.assertEqual(driver.wait(second), "ok")
+        second.result()
         self.rig.clear()
-        self.assertEqual(driver.wait(failing), "ok")
+        failing.result()
         self.assertEqual(self.read("failing"), 1)
 
     def test_large_write_that_keeps_failing_at_once_holds_up_no_other(self) -> None:
@@ -142,17 +134,3 @@ class FailingWrite(Scenario):
     def test_large_write_without_a_response_holds_up_another_for_only_a_part_of_its_timeout(self) -> None:
         self.rig.fault(match="failing", hold=True, times=None)
         self.assert_second_write_passes(TIMEOUT_MS // 2)
-
-
-def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
-    suite = unittest.TestSuite()
-    for client in CLIENTS:
-        for scenario in Scenario.__subclasses__():
-            # A client of the C library makes one call at a time.
-            if (scenario, client) not in ((SlowLink, "raftctl"), (FailingWrite, "raftctl")):
-                suite.addTests(loader.loadTestsFromTestCase(type(f"{scenario.__name__}_{client}", (scenario,), {"client": client})))
-    return suite
-
-
-if __name__ == "__main__":
-    unittest.main()
