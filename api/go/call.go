@@ -62,10 +62,11 @@ func (c call) write(req *request, command, result any) (index uint64, err error)
 	if req.body, err = encode(command); err != nil {
 		return 0, err
 	}
+	send := c.send
 	if c.queue == c.client.calls && len(req.body) > largeWrite {
-		c.queue = c.client.largeWrites
+		send = c.sendLarge
 	}
-	resp, err := c.send(req, result)
+	resp, err := send(req, result)
 	if err != nil {
 		return 0, err
 	}
@@ -106,11 +107,12 @@ func (c call) send(req *request, result any) (*response, error) {
 		}
 		defer c.queue.release()
 	}
-	if c.queue != c.client.largeWrites {
-		return c.repeat(req, nil, result)
-	}
-	timeout := c.budget.start.age() + c.budget.leftWithin(c.scope.ctx)
-	p := c.client.window.join(len(req.body), timeout)
+	return c.repeat(req, nil, result)
+}
+
+// sendLarge is like send, but waits for a place in the window.
+func (c call) sendLarge(req *request, result any) (*response, error) {
+	p := c.client.largeWrites.newPlace(len(req.body))
 	defer p.leave()
 	if !p.await(c.scope, c.budget.left()) {
 		return nil, c.explainEndInQueue()
@@ -140,9 +142,10 @@ func (c call) repeat(req *request, p *place, result any) (*response, error) {
 		if err != nil {
 			return nil, giveUp(err)
 		}
+		// The rest of the time is for other nodes, if this one is frozen.
+		a.silence += shorter(p.uploadTime(), r.left()/4)
 		began := now()
 		resp, f := c.try(req, a, result)
-		p.recordAttempt(time.Since(began.monotonic), f == nil)
 		if f == nil {
 			return resp, nil
 		}
@@ -159,7 +162,7 @@ func (c call) repeat(req *request, p *place, result any) (*response, error) {
 			return nil, giveUp(r.endError())
 		}
 		c.scope.sleep(r.advance(f))
-		if !p.await(c.scope, c.budget.left()) { // The window may have shrunk.
+		if !p.await(c.scope, c.budget.left()) {
 			return nil, giveUp(r.endError())
 		}
 	}

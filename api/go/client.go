@@ -23,9 +23,8 @@ type Client struct {
 	// Stale reads work while other calls wait for a leader, large writes may
 	// wait for a slow link, and a release must not wait behind any of them.
 	// Renewals and streams have no queue.
-	calls, staleReads, largeWrites, releases semaphore
-
-	window *window // holds the large writes that their queue has admitted
+	calls, staleReads, releases semaphore
+	largeWrites                 window
 
 	lockTurns, updateTurns turns
 
@@ -61,13 +60,11 @@ func New(config Config) (*Client, error) {
 				header.Set("Authorization", "Bearer "+token)
 			}
 		},
-		pool:        newPool(urls, tlsConfig),
-		calls:       make(semaphore, maxCalls),
-		staleReads:  make(semaphore, maxCalls),
-		releases:    make(semaphore, maxCalls),
-		largeWrites: make(semaphore, maxCalls),
-		window:      newWindow(),
-		closed:      newTrigger(),
+		pool:       newPool(urls, tlsConfig),
+		calls:      make(semaphore, maxCalls),
+		staleReads: make(semaphore, maxCalls),
+		releases:   make(semaphore, maxCalls),
+		closed:     newTrigger(),
 	}
 	c.cluster.Store(new(cluster))
 	return c, nil

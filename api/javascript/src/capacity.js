@@ -24,9 +24,9 @@ export function getCallLimit() {
   return IS_BROWSER ? BROWSER_CONNECTIONS - openStreams - 1 : CALLS_MAX;
 }
 
-/** Returns how many large writes may be in progress. In a browser, that leaves a connection for other calls, if there are two. */
+/** Returns how many large writes a browser may have in progress. That leaves a connection for other calls, if there are two. */
 export function getLargeWriteLimit() {
-  return IS_BROWSER ? Math.max(getCallLimit() - 1, 1) : CALLS_MAX;
+  return Math.max(getCallLimit() - 1, 1);
 }
 
 /**

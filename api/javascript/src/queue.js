@@ -1,15 +1,20 @@
 // Queues that limit how many calls of one client do the same thing at once.
 import { sleep } from "./scope.js";
 
-/** @typedef {{admitted: Set<Ticket>, waiting: Map<Ticket, AbortController>}} Queue */
-/** @typedef {{name: string}} Ticket A place in the queue with this name, from the first `wait` until `leave`. */
+/** @typedef {{admitted: Set<Ticket>, waiting: Map<Ticket, AbortController>, load: number}} Queue `load` is the sum of the admitted sizes. */
+/**
+ * @typedef {object} Ticket A place in the queue with its name, from the first `wait` until `leave`.
+ * @property {string} name
+ * @property {number} [size] By default 1.
+ * @property {number} [load] That of the queue just after the ticket's admission.
+ */
 
 export class Queues {
   /** @type {Map<string, Queue>} */
   #queues = new Map();
   #getWidth;
 
-  /** @param {() => number} getWidth Returns how many tickets of each queue are admitted at once. */
+  /** @param {() => number} getWidth Returns the highest load of each queue. */
   constructor(getWidth) {
     this.#getWidth = getWidth;
   }
@@ -19,10 +24,9 @@ export class Queues {
    * @param {Ticket} ticket @param {number} timeoutMs @param {(AbortSignal | undefined)[]} signals
    */
   async wait(ticket, timeoutMs, ...signals) {
-    const queue = this.#queues.get(ticket.name) ?? { admitted: new Set(), waiting: new Map() };
+    const queue = this.#queues.get(ticket.name) ?? { admitted: new Set(), waiting: new Map(), load: 0 };
     this.#queues.set(ticket.name, queue);
-    if (queue.waiting.size === 0 && queue.admitted.size < this.#getWidth()) queue.admitted.add(ticket);
-    if (!queue.admitted.has(ticket)) {
+    if (!queue.admitted.has(ticket) && (queue.waiting.size > 0 || !this.#admit(queue, ticket))) {
       const admission = new AbortController();
       queue.waiting.set(ticket, admission);
       await sleep(timeoutMs, admission.signal, ...signals);
@@ -35,14 +39,25 @@ export class Queues {
   leave(ticket) {
     const queue = this.#queues.get(ticket.name);
     if (!queue) return;
-    queue.admitted.delete(ticket);
+    if (queue.admitted.delete(ticket)) queue.load -= ticket.size ?? 1;
     queue.waiting.delete(ticket);
     for (const [next, admission] of queue.waiting) {
-      if (queue.admitted.size >= this.#getWidth()) break;
+      if (!this.#admit(queue, next)) break;
       queue.waiting.delete(next);
-      queue.admitted.add(next);
       admission.abort("admitted");
     }
     if (queue.admitted.size === 0) this.#queues.delete(ticket.name);
+  }
+
+  /**
+   * Admits the ticket if it fits, and returns whether it did.
+   * @param {Queue} queue @param {Ticket} ticket
+   */
+  #admit(queue, ticket) {
+    const load = queue.load + (ticket.size ?? 1);
+    if (load > this.#getWidth()) return false;
+    queue.load = ticket.load = load;
+    queue.admitted.add(ticket);
+    return true;
   }
 }

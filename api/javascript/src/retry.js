@@ -28,6 +28,7 @@ export class Retry {
   #timeoutMs;
   #fixedAttemptMs;
   #elapsedMs = startStopwatch();
+  #uploadMs = 0;
   #failures = 0;
   #badCertificates = 0;
   /** The longest `Retry-After` of this round. */
@@ -65,7 +66,8 @@ export class Retry {
     return new Retry({ urls: includesPresent || others.length === 0 ? [...others, this.url] : others, preferred: 0 }, this.leftMs);
   }
 
-  beginAttempt() {
+  beginAttempt(uploadMs = 0) {
+    this.#uploadMs = Math.min(uploadMs, this.leftMs / 4); // The rest is for other nodes, if this one is frozen.
     if (!this.#hasStarted) this.#node = this.#nodes.preferred; // Other calls may have left a failed node while this one was queued.
     this.#hasStarted = true;
     const ms = this.#fixedAttemptMs ?? FIRST_ATTEMPT_MS * 2 ** this.#round;
@@ -74,7 +76,7 @@ export class Retry {
 
   /** How long to wait from now for the response, or its next part. The node's own error should arrive first, since it has the outcome. */
   get hangUpMs() {
-    return Math.min(this.attemptMs, this.leftMs) + this.graceMs;
+    return Math.min(this.attemptMs + this.#uploadMs, this.leftMs) + this.graceMs;
   }
 
   get graceMs() {

@@ -11,10 +11,9 @@ import { IS_BROWSER, makeRandomId, readEnvironment, startStopwatch } from "./pla
 import { Queues } from "./queue.js";
 import { Retry } from "./retry.js";
 import { Scope, sleep } from "./scope.js";
-import { makePlace, SendWindow } from "./window.js";
+import { estimateUploadMs, makePlace, makeWindow } from "./window.js";
 
 /** @typedef {import("./queue.js").Ticket} Ticket */
-/** @typedef {import("./window.js").Place} Place */
 /**
  * @typedef {object} InternalOptions
  * @property {Retry} [retry] Replaces the usual attempts and the timeout.
@@ -56,7 +55,7 @@ export class Transport {
   #cluster = new ClusterState();
   #calls = new Queues(getCallLimit);
   #largeWrites = new Queues(getLargeWriteLimit);
-  #window = new SendWindow();
+  #window = makeWindow();
   #overflow = new Queues(() => OVERFLOW_MAX);
   #reconnects = new Queues(() => RECONNECTS_MAX);
   /** Locks and updates that have met a conflict, by their keys. */
@@ -126,8 +125,8 @@ export class Transport {
     const retry = options.retry ?? new Retry(this.nodes, timeoutMs);
     const race = new Race(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
     const isQuery = path !== "/v1/propose";
-    const place = isQuery || options.role ? undefined : makePlace(body, retry.leftMs);
-    const ticket = { name: chooseQueue(options, place !== undefined) };
+    const place = isQuery || options.role ? undefined : makePlace(body);
+    const ticket = { name: chooseQueue(options) };
     const call = { request, race, awaited: undefined, isQuery, isHedged: false, isOverdue: false, isUnknown: false };
     let outcome;
     try {
@@ -150,13 +149,14 @@ export class Transport {
 
   /**
    * Returns whether the call was admitted within its timeout.
-   * @param {Ticket} ticket @param {Place | undefined} place @param {Retry} retry @param {AbortSignal} signal
+   * @param {Ticket} ticket @param {Ticket | undefined} place @param {Retry} retry @param {AbortSignal} signal
    */
   async #waitForAdmission(ticket, place, retry, signal) {
     if (!place) return this.#waitInQueue(this.#calls, ticket, retry, signal);
-    if (!(await this.#waitInQueue(this.#largeWrites, ticket, retry, signal))) return false;
     // In a browser, a large write also takes one of the connections that all calls share.
-    if (IS_BROWSER && !(await this.#waitInQueue(this.#calls, ticket, retry, signal))) return false;
+    for (const queues of IS_BROWSER ? [this.#largeWrites, this.#calls] : []) {
+      if (!(await queues.wait(ticket, retry.leftMs, signal))) return false;
+    }
     return this.#window.wait(place, retry.leftMs, signal);
   }
 
@@ -183,22 +183,19 @@ export class Transport {
     }
   }
 
-  /** @param {Call} call @param {Retry} retry @param {Place} [place] Only a large write has one, and its hedge does not. */
+  /** @param {Call} call @param {Retry} retry @param {Ticket} [place] Only a large write has one, and its hedge does not. */
   async #repeat(call, retry, place) {
     const { signal } = call.race.retries;
     /** @type {Set<string>} A query may just be slow, so the streams of these URLs move only once another has served it. */
     const suspects = new Set();
     for (;;) {
       signal.throwIfAborted();
-      const beganMs = performance.now(); // Monotonic, so that a jump of the wall clock does not change the window.
       try {
-        const success = await this.#postOnce(call, retry);
-        if (place) this.#window.adjustLimit(place.size, performance.now() - beganMs, true);
+        const success = await this.#postOnce(call, retry, estimateUploadMs(place));
         suspects.delete(retry.url);
         for (const url of suspects) this.monitor.abortStreams(url);
         return success;
       } catch (thrown) {
-        if (place) this.#window.recordFailure(place, performance.now() - beganMs);
         const failure = classifyException(retry.url, thrown);
         if (failure.isRecorded || (call.isQuery && !(failure.error instanceof Unavailable))) return failure.error;
         call.isUnknown ||= failure.isUnknown;
@@ -208,8 +205,9 @@ export class Transport {
         }
         retry.throwIfFinal(failure);
         await retry.advance(failure, signal);
-        // The window may have shrunk.
-        if (place && !((await this.#window.wait(place, retry.leftMs, signal)) && retry.leftMs > 0)) throw failure.error;
+        if (!place) continue;
+        this.#window.leave(place); // Each attempt joins the end of the queue, so that other writes pass one that keeps failing.
+        if (!((await this.#window.wait(place, retry.leftMs, signal)) && retry.leftMs > 0)) throw failure.error;
       }
     }
   }
@@ -244,13 +242,13 @@ export class Transport {
     }
   }
 
-  /** @param {Call} call @param {Retry} retry */
-  async #postOnce(call, retry) {
+  /** @param {Call} call @param {Retry} retry @param {number} uploadMs */
+  async #postOnce(call, retry, uploadMs) {
     const { signal } = call.race.attempts;
     const ageMs = startStopwatch();
     const attempt = new Scope(signal);
     const restartTimer = () => attempt.abortAfter(retry.hangUpMs);
-    retry.beginAttempt();
+    retry.beginAttempt(uploadMs);
     // A slow query cannot be distinguished from a dead node. So the first overdue attempt stays open, and the hedge does the retries.
     const isExtended = call.isQuery && !call.isOverdue && retry.extendedMs > retry.attemptMs;
     const onOverdue = () => {
@@ -355,12 +353,11 @@ function makeInit(headers, signal, body) {
 
 /**
  * Returns the name of a call's queue. Stale reads have their own, because they work while other calls wait for a leader.
- * Large writes have one, because they may wait for a slow link. A browser has too few connections for either.
- * @param {Options} options @param {boolean} isLargeWrite
+ * A browser has too few connections for that.
+ * @param {Options} options
  */
-function chooseQueue({ role, consistency }, isLargeWrite) {
+function chooseQueue({ role, consistency }) {
   if (role === "release") return "releases";
-  if (isLargeWrite && !IS_BROWSER) return "large writes";
   return consistency === "stale" && !IS_BROWSER ? "stale reads" : "calls";
 }
 

@@ -3,14 +3,13 @@
 import threading
 from collections import OrderedDict
 from collections.abc import Hashable
-from itertools import islice
 
 from ._runtime import Runtime
 from ._scope import Scope
 
 
 class Queues:
-    """A queue for each name. The first `width` tickets of each are admitted."""
+    """A queue for each name. The first tickets of each are admitted, as long as their sizes fit into `width`."""
 
     def __init__(self, runtime: Runtime, width: int) -> None:
         self.runtime = runtime
@@ -22,8 +21,7 @@ class Queues:
         with self._mutex:
             queue = self._queues.setdefault(ticket.name, OrderedDict())
             queue[ticket] = None
-            if len(queue) <= self._width:
-                ticket.waiting.cancel()
+            self._admit(queue)
 
     def remove(self, ticket: "Ticket") -> None:
         with self._mutex:
@@ -31,16 +29,27 @@ class Queues:
             queue.pop(ticket, None)
             if not queue:
                 self._queues.pop(ticket.name, None)
-            elif admitted := next(islice(queue, self._width - 1, None), None):
-                admitted.waiting.cancel()
+            self._admit(queue)
+
+    def _admit(self, queue: "OrderedDict[Ticket, None]") -> None:
+        load = 0
+        for ticket in queue:
+            load += ticket.size
+            if load > self._width:
+                return
+            if not ticket.waiting.cancelled:
+                ticket.load = load
+                ticket.waiting.cancel()
 
 
 class Ticket:
     """A place in a queue, from the first `wait` to the end of the `with` block."""
 
-    def __init__(self, queues: Queues, name: Hashable) -> None:
+    def __init__(self, queues: Queues, name: Hashable, size: int = 1) -> None:
         self._queues = queues
         self.name = name
+        self.size = size
+        self.load = 0  # The sum of the admitted tickets' sizes, at the admission of this one.
         self.waiting = Scope()  # Cancelled at the admission.
 
     async def wait(self, timeout: float, scope: Scope) -> bool:

@@ -118,7 +118,7 @@ class Retry:
         delay = max(left / 2, MIN_HEDGE_DELAY)
         return delay if self._attempt_timeout is None and delay < min(FIRST_TIMEOUT, left) else math.inf
 
-    def begin_attempt(self) -> Attempt:
+    def begin_attempt(self, upload_time: float = 0) -> Attempt:
         """Returns the next attempt, or raises Unavailable if no time is left."""
         left = self.left
         if left <= 0:
@@ -129,7 +129,8 @@ class Retry:
         timeout = min(self._attempt_timeout or FIRST_TIMEOUT * 2**rounds, MAX_TIMEOUT, left)
         grace = max(timeout / 4, MIN_GRACE)
         extended = min(MAX_TIMEOUT, left)
-        return Attempt(self.node, math.ceil(timeout * 1000), math.ceil(extended * 1000), timeout + grace, time.monotonic() + left + grace)
+        silence = timeout + grace + min(upload_time, left / 4)  # The rest is for other nodes, if this one is frozen.
+        return Attempt(self.node, math.ceil(timeout * 1000), math.ceil(extended * 1000), silence, time.monotonic() + left + grace)
 
     def raise_if_final(self, failure: Failure) -> None:
         """Raises Rejected if no other attempt can succeed."""

@@ -10,7 +10,7 @@ import ssl
 import threading
 import time
 from collections.abc import Callable, Mapping
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, TypeAlias, get_args
 from urllib.parse import urlencode
@@ -27,10 +27,10 @@ from ._runtime import Job, Runtime
 from ._scope import Scope
 from ._settings import Node
 from ._types import Consistency, Response
-from ._window import LARGE_WRITE, Place, Window
+from ._window import LARGE_WRITE, WINDOW, Place
 
-# Stale reads have their own queue, because they work while other calls wait for a leader. Large writes have one, because they may
-# wait for a slow link. Renewals have none.
+# Stale reads have their own queue, because they work while other calls wait for a leader. Large writes have the window, because they
+# may wait for a slow link. Renewals have none.
 Queue: TypeAlias = Literal["calls", "large writes", "stale reads", "releases", None]
 MAX_CALLS = 32  # Calls of each queue that are in progress at once.
 
@@ -124,7 +124,7 @@ class Transport:
         self._calls = Queues(runtime, MAX_CALLS)
         self._overflow = Queues(runtime, MAX_OVERFLOW)
         self._reconnects = Queues(runtime, MAX_RECONNECTS)
-        self._window = Window(runtime)
+        self._window = Queues(runtime, WINDOW)
         self._headers = headers
         self._trust = trust
         self._mutex = threading.RLock()  # Guards changes of `cluster`.
@@ -174,17 +174,15 @@ class Transport:
     async def call(self, request: Request, retry: Retry, scope: Scope, cluster: Cluster | None = None) -> Response:
         """Retries a request until it succeeds. One that depends on an earlier response passes the `cluster` of that."""
         cluster = cluster or self.cluster  # All attempts go to the same cluster, since another would not have the idempotency key.
-        timeout = retry.left
-        for queues, share in (self._calls, OVERFLOW_AFTER), (self._overflow, 1.0):
-            with Ticket(queues, request.queue) as ticket:
-                if request.queue and not await ticket.wait(retry.left * share, scope):
-                    continue
-                if request.queue != "large writes":
-                    return await self._run_call(Call(request, cluster, Race(self.runtime)), retry, scope)
-                with Place(self._window, len(request.body or b""), timeout) as place:
-                    if await place.wait(retry, scope):
-                        return await self._run_call(Call(request, cluster, Race(self.runtime), place), retry, scope)
-                break
+        if request.queue == "large writes":
+            with Place(self._window, len(request.body or b"")) as place:
+                if await place.wait(retry, scope):
+                    return await self._run_call(Call(request, cluster, Race(self.runtime), place), retry, scope)
+        else:
+            for queues, share in (self._calls, OVERFLOW_AFTER), (self._overflow, 1.0):
+                with Ticket(queues, request.queue) as ticket:
+                    if not request.queue or await ticket.wait(retry.left * share, scope):
+                        return await self._run_call(Call(request, cluster, Race(self.runtime)), retry, scope)
         raise Unavailable("timeout", "the call has timed out behind other calls of this client")
 
     async def back_off(self, retry: Retry, node: Node, failure: Failure, scope: Scope) -> None:
@@ -220,12 +218,11 @@ class Transport:
         suspects: set[Node] = set()  # A query may just be slow, so their streams move only once another node has served it.
         while True:
             scope.raise_if_cancelled()
-            attempt = retry.begin_attempt()
+            attempt = retry.begin_attempt(place.upload_time if place else 0)
             # A slow query and a dead node look alike. So the first attempt that is overdue stays open, and the hedge does the retries.
             extended = call.request.is_query and not call.overdue and attempt.extended_ms > attempt.timeout_ms
             try:
-                with place.measure_attempt() if place else nullcontext():
-                    response = await self._exchange(call, attempt, on_overdue if extended else None)
+                response = await self._exchange(call, attempt, on_overdue if extended else None)
                 for node in suspects - {attempt.node}:
                     self.monitor.abort_streams(node)
                 return response
@@ -247,7 +244,7 @@ class Transport:
                     self.monitor.abort_streams(attempt.node)
             retry.raise_if_final(failure)
             await self.back_off(retry, attempt.node, failure, scope)
-            if place:  # The window may have shrunk.
+            if place:
                 await place.wait(retry, scope)
 
     async def _hedge(self, call: Call, timeout: float) -> Outcome | None:

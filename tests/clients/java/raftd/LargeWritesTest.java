@@ -1,32 +1,24 @@
 package raftd;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static raftd.Checks.assertRejected;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static raftd.Fault.holdRequest;
-import static raftd.Option.timeout;
 
-import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Large writes take turns, since they would all time out if they shared a slow link. */
+/** The window of large writes. tests/clients/networks has the scenarios that all clients share. */
 final class LargeWritesTest extends ClientTestCase {
-    /** Two writes of this value exceed the initial limit. */
-    private static final String VALUE = "x".repeat(Window.INITIAL_LIMIT * 2 / 3);
+    private static final String VALUE = "x".repeat(1_000_000); // Two such writes fill the window.
 
     @Test
-    void largeWriteWaitsForAnEarlierOneButASmallWriteDoesNot() {
-        rig.inject(holdRequest().matching("first").always());
-        Background<Long> first = Background.start(() -> db.put("first", VALUE));
-        rig.awaitRequests("first", 1);
-        Background<Long> second = Background.start(() -> db.put("second", VALUE, timeout(Duration.ofMinutes(10))));
-        second.awaitParked();
-        db.put("small", 1);
-        second.interrupt();
-        assertRejected("canceled", second::get);
-        assertEquals(List.of(), rig.requests("second"));
-        rig.clearFaults();
-        first.get();
-        db.put("second", VALUE);
+    void interruptedWritesLeaveTheWindow() {
+        rig.inject(holdRequest().matching("held").always());
+        List<Background<Long>> writes =
+                Stream.generate(() -> Background.start(() -> db.put("held", VALUE))).limit(4).toList();
+        rig.awaitRequests("held", 2);
+        writes.forEach(Background::interrupt);
+        writes.forEach(write -> assertThrows(RaftdException.class, write::get));
+        db.put("k", VALUE);
     }
 }

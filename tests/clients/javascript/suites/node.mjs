@@ -138,22 +138,6 @@ export const tests = {
     equal(await runProgram(urls, source), "LockLost\nLockLost");
   },
 
-  async "a large write that fails quickly gives up its place, although the wall clock has jumped"({ urls }) {
-    const source = `
-      const keys = [];
-      const fetch = async (_, { headers }) => {
-        if (keys.push(new Headers(headers).get("idempotency-key")) > 1) return Response.json({ index: 1, term: 1, result: 7 });
-        const { now } = Date;
-        Date.now = () => now() + 60_000;
-        throw new TypeError("fetch failed");
-      };
-      const client = new Client({ fetch, timeoutMs: 600_000 });
-      const large = "x".repeat(700_000); // Two such writes exceed the initial limit.
-      await Promise.all([client.propose(large), client.propose(large)]);
-      console.log(keys.map((key) => (key === keys[0] ? "first" : "second")).join(" "));`;
-    equal(await runProgram(urls, source), "first second first");
-  },
-
   async "RAFTD_TOKEN does not replace the caller's header"({ urls }) {
     const source = `console.log(await new Client({ headers: { authorization: "Bearer ${TOKEN}" } }).add("n"))`;
     equal(await runProgram(urls, source, { RAFTD_TOKEN: "another-token" }), "1");

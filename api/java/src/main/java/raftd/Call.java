@@ -81,7 +81,7 @@ final class Call {
     Response propose(Object command, String idempotencyKey) {
         Request request = Request.propose(JsonWriter.encode(command, transport.codec()), idempotencyKey);
         boolean isLarge = queue == transport.queues().calls() && request.bodySize() > Window.LARGE_WRITE;
-        return send(request, isLarge ? transport.queues().largeWrites() : queue);
+        return isLarge ? sendLarge(request) : send(request, queue);
     }
 
     /** Applies a command at least once, since each retry applies it again. No error shows whether it took effect. */
@@ -115,14 +115,14 @@ final class Call {
             throw explainEndInQueue();
         }
         try {
-            return chosenQueue == transport.queues().largeWrites() ? sendLarge(request) : repeat(request, null);
+            return repeat(request, null);
         } finally {
             chosenQueue.leave();
         }
     }
 
     private Response sendLarge(Request request) {
-        Window.Place place = transport.window().join(request.bodySize(), deadline.timeout());
+        Window.Place place = transport.window().newPlace(request.bodySize());
         try {
             if (!place.await(scope, deadline.remaining())) {
                 throw explainEndInQueue();
@@ -149,10 +149,10 @@ final class Call {
         Set<Exchange> suspectStreams = new HashSet<>();
         try {
             while (true) {
-                Attempt attempt = retry.next();
+                Attempt attempt = place == null ? retry.next() : retry.next().withUploadTime(place.uploadTime());
                 Stopwatch stopwatch = Stopwatch.start();
                 try {
-                    Response response = place == null ? exchange(request, attempt) : measure(request, attempt, place);
+                    Response response = exchange(request, attempt);
                     suspectStreams.forEach(Exchange::abort);
                     return response;
                 } catch (Failure failure) {
@@ -185,19 +185,8 @@ final class Call {
             retry.abandon();
         }
         retry.backOff(failure);
-        if (place != null && !place.await(scope, deadline.remaining())) { // The window may have shrunk.
+        if (place != null && !place.await(scope, deadline.remaining())) {
             throw retry.explainEnd();
-        }
-    }
-
-    private Response measure(Request request, Attempt attempt, Window.Place place) throws Failure {
-        long beganNanos = System.nanoTime();
-        Response response = null;
-        try {
-            response = exchange(request, attempt);
-            return response;
-        } finally {
-            place.recordAttempt(Duration.ofNanos(System.nanoTime() - beganNanos), response != null);
         }
     }
 

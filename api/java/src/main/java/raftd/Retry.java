@@ -50,6 +50,12 @@ final class Retry {
         Duration waitLimit() {
             return Durations.min(silence, deadline.remaining());
         }
+
+        /** Returns a longer attempt. Most of the remaining time stays for other nodes, in case this one is frozen. */
+        Attempt withUploadTime(Duration upload) {
+            Duration extension = Durations.min(upload, deadline.remaining().dividedBy(4));
+            return new Attempt(node, timeout, silence.plus(extension), deadline);
+        }
     }
 
     /** Unless it is null, {@code fixedTimeout} is the timeout of each attempt, and the longest pause. */

@@ -11,10 +11,10 @@ final class Transport {
     private static final int MAX_CALLS = 128;
 
     /**
-     * The queues of a client. Stale reads work while other calls wait for a leader, large writes may wait for a slow
-     * link, and a release must not wait behind any of them. Renewals and streams have no queue.
+     * The queues of a client. Stale reads work while other calls wait for a leader, and a release must not wait behind
+     * any of them. Large writes wait in the window instead. Renewals and streams have no queue.
      */
-    record Queues(CallQueue calls, CallQueue staleReads, CallQueue largeWrites, CallQueue releases) {}
+    record Queues(CallQueue calls, CallQueue staleReads, CallQueue releases) {}
 
     private final Nodes nodes;
     private final String token;
@@ -28,9 +28,9 @@ final class Transport {
     private final Watchdog watchdog = new Watchdog();
     private final AtomicReference<ClusterView> cluster = new AtomicReference<>(new ClusterView());
     private final StreamMonitor monitor = new StreamMonitor(this);
-    private final Window window = new Window(System::nanoTime);
-    private final Queues queues = new Queues(
-            new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS));
+    private final Window window = new Window();
+    private final Queues queues =
+            new Queues(new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS));
 
     /** The token and the codec may be null, and so may {@code tls} if no URL needs it. */
     Transport(List<NodeUrl> urls, String token, SSLContext tls, Codec codec, Duration timeout) {
