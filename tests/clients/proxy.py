@@ -7,6 +7,7 @@ import json
 import socket
 import threading
 import time
+import urllib.parse
 
 UPLOAD_CHUNK = 8192  # Bytes of a request that take one turn on a slow link.
 
@@ -133,6 +134,7 @@ class Connection:
         if self.proxy.record:
             method, path, _ = lines[0].split(" ")
             self.proxy.requests.append({"method": method, "path": path, "headers": headers, "body": body.decode(errors="replace"),
+                                        "parameters": dict(urllib.parse.parse_qsl(path.partition("?")[2])),
                                         "time": time.monotonic(), "port": self.port})
         return "\r\n".join([*lines, "", ""]).encode("latin-1") + body
 

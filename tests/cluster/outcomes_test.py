@@ -1,22 +1,18 @@
 """The status of a write shows its outcome, a client's retry is applied at most once, and nginx repeats no write."""
 
+import contextlib
 import http.server
 import json
-import pathlib
-import re
-import subprocess
 import threading
 import unittest
 
-from harness import ROOT, Client, ClusterTest, free_ports, wait_for
+from harness import Client, ClusterTest, free_ports, wait_for
 from in_flight import NDJSON
+from nginx import NGINX, start_nginx
 
 ADD = {"op": "add", "key": "n", "by": 1}
 LINE = json.dumps(ADD) + "\n"
 HOUR_MS = 3_600_000
-NGINX = """daemon off; master_process off; pid {folder}/nginx.pid; events {{}}
-http {{ access_log off; client_body_temp_path {folder}/t; proxy_temp_path {folder}/t; fastcgi_temp_path {folder}/t;
-uwsgi_temp_path {folder}/t; scgi_temp_path {folder}/t; {servers} }}"""
 
 
 def describe(response):
@@ -78,27 +74,16 @@ class DyingNode(http.server.BaseHTTPRequestHandler):
     do_GET = do_POST = do_PUT = do_DELETE = lose_response
 
 
-@unittest.skipUnless(pathlib.Path("/usr/sbin/nginx").exists(), "needs nginx")
+@unittest.skipUnless(NGINX.exists(), "needs nginx")
 class NginxTest(ClusterTest):
     def start_nginx(self, cluster, dying_port):
         """Returns a client of the manual's nginx, which tries the node at `dying_port` first."""
-        manual = pathlib.Path(ROOT, "docs", "proxies.md").read_text(encoding="utf-8")
-        port = free_ports(1)[0]
-        servers = re.search(r"```nginx\n(.*?)```", manual, re.S)[1].replace("listen 80", f"listen 127.0.0.1:{port}")
-        servers = servers.replace("node1:8001", f"127.0.0.1:{dying_port}")
-        servers = re.sub(r"node\d:8001", f"127.0.0.1:{cluster.nodes[0].port}", servers)
-        path = pathlib.Path(cluster.directory, "nginx.conf")
-        path.write_text(NGINX.format(folder=cluster.directory, servers=servers), encoding="utf-8")
-        nginx = subprocess.Popen(["/usr/sbin/nginx", "-e", "/dev/null", "-c", path])
-        self.addCleanup(nginx.wait)
-        self.addCleanup(nginx.kill)
+        nginx = contextlib.ExitStack()
+        self.addCleanup(nginx.close)
+        port = nginx.enter_context(start_nginx([dying_port, cluster.nodes[0].port, cluster.nodes[0].port]))
         client = Client(port)
         self.addCleanup(client.close)
-
-        def is_listening():
-            client.close()  # A refused request would block the next one.
-            return client.ask("GET", "/raft/").status == 404
-        wait_for(is_listening, "nginx listens")
+        return client.ask("GET", "/raft/").status == 404
         return client
 
     def start_dying_node(self, cluster):

@@ -12,7 +12,10 @@ from node_logs import LoggedTest
 from rig import Rig
 
 CLIENT = os.environ["CLIENT"]
+MIX = os.environ.get("MIX", " ".join(LIBRARIES)).split()  # The libraries that meet if CLIENT is "mixed".
 PATIENT_MS = 600_000  # Outlasts every scenario.
+BRIEF_MS = 500  # The timeout of a call that is meant to run out of time.
+LOST_RESPONSE = {"cut_after": 0}
 
 
 @functools.cache
@@ -47,9 +50,9 @@ class Scenario(LoggedTest):
     def db(self) -> Call:
         return self.connect()
 
-    def start_driver(self, prefix: Sequence[str] = ()) -> Driver:
+    def start_driver(self, prefix: Sequence[str] = (), library: str = CLIENT) -> Driver:
         """Returns a driver for this test alone, which it may freeze or kill."""
-        driver = Driver(CLIENT, prefix)
+        driver = Driver(library, prefix)
         self.addCleanup(driver.close)
         return driver
 
@@ -62,6 +65,17 @@ class Scenario(LoggedTest):
     def connect_at(self, node: int, library: str = CLIENT, **options: object) -> Call:
         """Returns a client that starts at this node, and bypasses the proxies."""
         return self.connect(self.rig.urls[node:] + self.rig.urls[:node], library, **options)
+
+    def inject(self, *faults: dict) -> None:
+        """Adds these faults, which apply to the next requests in turn."""
+        for fault in faults:
+            self.rig.fault(**fault)
+
+    def start_update(self, db: Call, key: str) -> Call:
+        """Returns an update whose function has begun, and waits to be resumed."""
+        update = db.start("update", key=key, gated=True)
+        wait_for(lambda: update.events, "the function runs")
+        return update
 
     def write(self, command: object, node: int = 0) -> Any:
         """Sends a command without the client. Returns the body of the response."""
