@@ -30,7 +30,7 @@ export class UnknownOutcome extends RaftdError {
 
   /** @param {string} idempotencyKey @param {unknown} cause */
   constructor(idempotencyKey, cause) {
-    super(`the write may or may not take effect (${describeCause(cause)})`, { cause });
+    super(`the write with the idempotency key "${idempotencyKey}" may or may not take effect (${describeCause(cause)})`, { cause });
     this.idempotencyKey = idempotencyKey;
   }
 }

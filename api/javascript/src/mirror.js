@@ -34,6 +34,7 @@ export class Mirror {
       await mirror.#syncAfter(0, timeoutMs, signal);
       return mirror;
     } catch (error) {
+      if (error instanceof Unavailable) mirror.#stream.leaveSilentNode();
       mirror.close();
       throw error;
     }

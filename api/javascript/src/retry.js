@@ -13,11 +13,11 @@ const GRACE_MIN_MS = 100;
 const HEDGE_DELAY_MIN_MS = 250; // Even a healthy node may take so long.
 
 /**
- * Returns a random pause that grows from 20 ms to 1 s.
- * @param {number} round
+ * Returns a random pause, whose limit doubles from 20 ms to 1 s.
+ * @param {number} failures
  */
-export function choosePauseMs(round) {
-  return Math.min(20 * 2 ** round, 500) * (1 + Math.random());
+export function choosePauseMs(failures) {
+  return Math.min(20 * 2 ** failures, 1000) * (1 + Math.random()) / 2;
 }
 
 /** The attempts of one call. A round tries each node once. */
@@ -113,6 +113,16 @@ export class Retry {
   }
 
   /**
+   * Moves to the next node.
+   * @param {boolean} movesOthers Later calls also leave the node.
+   */
+  leaveNode(movesOthers = true) {
+    const next = (this.#node + 1) % this.#nodes.urls.length;
+    if (movesOthers && this.#nodes.preferred === this.#node) this.#nodes.preferred = next;
+    this.#node = next;
+  }
+
+  /**
    * Moves to the next node, and pauses. Throws if the time is up.
    * @param {Failure} failure @param {AbortSignal} signal @param {boolean} movesOthers Later calls also leave the node.
    */
@@ -120,11 +130,9 @@ export class Retry {
     signal.throwIfAborted();
     retireConnections(this.url);
     const count = this.#nodes.urls.length;
-    const next = (this.#node + 1) % count;
-    if (movesOthers && this.#nodes.preferred === this.#node) this.#nodes.preferred = next;
-    this.#node = next;
+    this.leaveNode(movesOthers);
 
-    const backoffMs = choosePauseMs(this.#round);
+    const backoffMs = choosePauseMs(this.#failures + 1);
     if (failure.error.status !== undefined || this.cause?.status === undefined) this.cause = failure.error;
     if (this.#failures % count === 0) this.#retryAfterMs = 0;
     this.#retryAfterMs = Math.max(this.#retryAfterMs, failure.retryAfterMs);

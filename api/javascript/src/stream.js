@@ -70,6 +70,11 @@ export class Stream {
     this.#connection.abort(RECONNECT);
   }
 
+  /** Makes later calls start at the next node, if the first attempt has outlasted the caller's timeout. */
+  leaveSilentNode() {
+    if (!this.#isEstablished && !this.error) this.#retry.leaveNode();
+  }
+
   get isStale() {
     return this.#options.consistency === "stale";
   }

@@ -42,10 +42,10 @@ export class Update {
     const { contenders, closed } = this.#transport;
     const { signal } = this.#options;
     const ticket = { name: ["update", ...[...this.#keys].sort()].join("\0") };
-    for (let round = 0; ; round++) {
+    for (let conflicts = 0; ; conflicts++) {
       try {
         // The function ahead may be stuck, or wait for this caller, so half of the time remains to go out of turn.
-        if (round > 0) await contenders.wait(ticket, this.#leftMs / 2, signal, closed);
+        if (conflicts > 0) await contenders.wait(ticket, this.#leftMs / 2, signal, closed);
         const reads = await this.#readSnapshot();
         if (reads) {
           const values = this.#keys.map((key, i) => this.#extractValue(key, reads[i]));
@@ -55,8 +55,9 @@ export class Update {
       } finally {
         contenders.leave(ticket);
       }
-      if (this.#leftMs <= 0) break;
-      await sleep(Math.min(choosePauseMs(round), this.#leftMs), signal, closed);
+      const pauseMs = choosePauseMs(Math.floor(conflicts / 4)); // Long pauses would let busier writers starve this one.
+      if (pauseMs >= this.#leftMs) break;
+      await sleep(pauseMs, signal, closed);
     }
     throw new Conflict("condition_failed", `other calls kept changing "${this.#keys.join('", "')}" for ${this.#timeoutMs} ms`);
   }

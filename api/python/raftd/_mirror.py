@@ -54,8 +54,10 @@ class Replica:
         try:
             self._transport.cleanups.add(self.close)
             await self._wait_synced(0, self._timeout)
-        except BaseException:
+        except BaseException as error:
             await self.close()
+            if isinstance(error, Unavailable):
+                self._stream.leave_silent_node()
             raise
 
     async def sync(self, timeout: float | None) -> None:

@@ -75,6 +75,11 @@ class Stream(Generic[E]):
         if number == present:
             scope.cancel()
 
+    def leave_silent_node(self) -> None:
+        """Makes later calls start at the next node, if the first attempt has outlasted the caller's timeout. The stream must be closed."""
+        if self._retry and not self._established and not self.failure:
+            self._retry.advance(Failure("unreachable", "no response in time"))
+
     def end_stale_reads(self) -> None:
         """Makes a stale stream resume as a linearizable one. Only the reader of the events may call it."""
         if self._consistency == "stale":
