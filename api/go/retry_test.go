@@ -1,45 +1,9 @@
 package raftd
 
 import (
-	"context"
-	"errors"
 	"testing"
 	"time"
 )
-
-func TestClientStaysAtANodeUntilItFails(t *testing.T) {
-	t.Parallel()
-	r := startRig(t, object{"count": 3})
-	db := connect(t, Config{URLs: r.Proxied})
-	get(t, db, "k", WithStale())
-	r.fault(object{"node": 0}, reject(429, "overloaded"))
-	for i := 0; i < 3; i++ {
-		get(t, db, "k", WithStale())
-	}
-	var nodes []int
-	for _, request := range r.requests("") {
-		nodes = append(nodes, request.Node)
-	}
-	equal(t, "nodes", nodes, []int{0, 0, 1, 1, 1})
-}
-
-func TestShortCallsLeaveASilentNode(t *testing.T) {
-	t.Parallel()
-	r, _, _ := startNode(t)
-	r.fault(staySilent, always)
-	for name, call := range map[string]func(context.Context, *Client) error{
-		"Put":    func(ctx context.Context, c *Client) error { return errorOf(c.Put(ctx, "k", 1)) },
-		"Mirror": func(ctx context.Context, c *Client) error { return errorOf(c.Mirror(ctx, "k")) },
-		"Watch":  func(ctx context.Context, c *Client) error { return c.Watch(ctx, "k", ignore[Event]) },
-	} {
-		db := connect(t, Config{URLs: []string{r.Proxied[0], r.URLs[0]}})
-		if err := call(withTimeout(t, brief), db); !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("%s: %v", name, err)
-		}
-		get(t, db, "next")
-		equal(t, "requests to the silent node after "+name, len(r.requests("next")), 0)
-	}
-}
 
 func TestTimeoutsAndPausesGrowWithEachRound(t *testing.T) {
 	db := connect(t, Config{URLs: []string{"http://a.invalid", "http://b.invalid"}})

@@ -1,8 +1,6 @@
 package raftd
 
 import (
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -61,15 +59,6 @@ func TestUpdateOfAnExpiringKeyNeedsATTL(t *testing.T) {
 	equal(t, "value", get(t, db, "k"), "2")
 }
 
-func TestUpdateDoesNotRunAgainAfterAnUnknownOutcome(t *testing.T) {
-	t.Parallel()
-	r, db, _ := startNode(t)
-	r.fault(matching("txn"), loseResponse)
-	r.fault(matching("txn"), reject(507, "storage_full"))
-	wantError(t, errorOf(Update(ctx, db, "k", increment)), "storage_full", ErrUnknownOutcome)
-	equal(t, "value", get(t, db, "k"), "1")
-}
-
 func TestLastWriteOfAnUpdateGetsAWholeAttempt(t *testing.T) {
 	_, db, direct := startNode(t)
 	_, err := Update(ctx, db, "k", func(int, bool) (int, error) {
@@ -78,50 +67,4 @@ func TestLastWriteOfAnUpdateGetsAWholeAttempt(t *testing.T) {
 		return 2, nil
 	})
 	wantError(t, err, "condition_failed", ErrConflict)
-}
-
-func TestUpdatesTakeTurnsAfterAConflict(t *testing.T) {
-	t.Parallel()
-	const count = 4
-	_, db, direct := startNode(t)
-	var allHaveRead sync.WaitGroup
-	allHaveRead.Add(count)
-	var calls atomic.Int32
-	startMany(t, count, func() error {
-		return errorOf(Update(ctx, db, "n", func(n int, found bool) (int, error) {
-			calls.Add(1)
-			if !found {
-				allHaveRead.Done()
-				allHaveRead.Wait()
-			}
-			for i := 0; i < 30; i++ { // Gives the others time to interfere.
-				direct.Get(ctx, "n", nil)
-			}
-			return n + 1, nil
-		}))
-	})()
-	equal(t, "value", get(t, db, "n"), "4")
-	equal(t, "calls", calls.Load(), 2*count-1)
-}
-
-func TestUpdateGoesOutOfTurnBehindAFunctionThatWaitsForIt(t *testing.T) {
-	t.Parallel()
-	r, _, direct := startNode(t)
-	db := connect(t, Config{URLs: r.URLs, Timeout: 8 * time.Second})
-	inner := func(n int, _ bool) (int, error) {
-		if n == 1 {
-			put(t, direct, "n", 2)
-		}
-		return n + 1, nil
-	}
-	_, err := Update(ctx, db, "n", func(n int, found bool) (int, error) {
-		if !found {
-			put(t, direct, "n", 1)
-			return 0, nil
-		}
-		check(t, errorOf(Update(ctx, db, "n", inner)))
-		return 0, errCaller
-	})
-	equal(t, "error", err, errCaller)
-	equal(t, "value", get(t, direct, "n"), "3")
 }

@@ -6,7 +6,7 @@ import json
 import threading
 import unittest
 
-from harness import Client, ClusterTest, free_ports, wait_for
+from harness import Client, ClusterTest, free_ports
 from in_flight import NDJSON
 from nginx import NGINX, start_nginx
 

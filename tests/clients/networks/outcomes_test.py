@@ -157,5 +157,5 @@ class Consistency(Scenario):
 
     def test_unknown_write_is_not_repeated_in_another_cluster(self) -> None:
         self.db.call("get", key="n")
-        self.inject(LOST_RESPONSE, problem(421, "wrong_cluster"))
+        self.inject(LOST_RESPONSE, problem(421, "wrong_cluster", times=2))  # After 421, fetch repeats a request once by itself.
         self.fails(self.db.start("add", key="n"), "UnknownOutcome")

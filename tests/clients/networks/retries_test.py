@@ -8,9 +8,9 @@ RETRY_LATER = {"Retry-After": "600"}
 
 
 class Retries(Scenario):
-    def connect_with_bypass(self) -> Call:
+    def connect_with_bypass(self, **options: object) -> Call:
         """Returns a client whose first URL leads to the proxy, and whose second leads past it."""
-        return self.connect([*self.rig.proxied, *self.rig.urls])
+        return self.connect([*self.rig.proxied, *self.rig.urls], **options)
 
     def test_transient_failures_are_retried_with_the_same_key_and_bytes(self) -> None:
         faults = [LOST_RESPONSE, {"status": 502, "body": "<html>"}, *(problem(status, "transient") for status in (429, 500, 503, 504))]
@@ -68,11 +68,11 @@ class Retries(Scenario):
 
     def test_short_call_leaves_a_silent_node_or_every_such_call_would_fail_there(self) -> None:
         self.rig.fault(stall_after=0, times=None)
-        clients = {verb: self.connect_with_bypass() for verb in ("add", "get", "mirror")}
-        for call in [db.start(verb, key="short", timeout_ms=3 * BRIEF_MS) for verb, db in clients.items()]:
+        clients = {verb: self.connect_with_bypass(timeout_ms=3 * BRIEF_MS) for verb in ("add", "get", "mirror", "watch")}
+        for call in [db.start(verb, key="short") for verb, db in clients.items()]:
             call.failure()  # It succeeds if the client tries a second node meanwhile.
         for verb, db in clients.items():
-            db.call("get", key="next")
+            db.start("get", key="next").failure()
             self.assertEqual(self.rig.requests("next"), [], verb)
 
     def test_response_that_arrives_steadily_is_cut_off_only_by_the_timeout(self) -> None:

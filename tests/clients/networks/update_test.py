@@ -86,6 +86,5 @@ class Competition(Scenario):
                 wait_for(lambda: min(map(len, sums.values())) >= 10, "each client makes progress", 120)
             finally:
                 competing = False
-                print({library: len(own) for library, own in sums.items()})
             list(callers)
         self.assertEqual(sorted(itertools.chain(*sums.values())), list(range(1, self.read("n") + 1)))

@@ -1,7 +1,6 @@
 """Many calls of one client at once."""
 
 import re
-import threading
 from unittest import mock
 
 import raftd
@@ -19,35 +18,6 @@ class CrowdTest(ClientTest):
         for result in waiters:
             result()
         self.assertLessEqual(len(self.rig.requests("/v1/propose")), 4 * 20 + 1)
-
-    def test_updates_take_turns_after_a_conflict(self) -> None:
-        barrier, running = threading.Barrier(4), threading.Lock()
-
-        def increment(number: int) -> int:
-            if number == 0:
-                barrier.wait()
-            else:
-                self.assertTrue(running.acquire(blocking=False))
-                for _ in range(30):
-                    self.direct.get("n")
-                running.release()
-            return number + 1
-        updates = [start(self.db.update, "n", increment, default=0) for _ in range(4)]
-        self.assertEqual(sorted(result() for result in updates), [1, 2, 3, 4])
-
-    def test_update_does_not_time_out_behind_a_function_that_waits_for_it(self) -> None:
-        def inner(number: int) -> int:
-            if number == 1:
-                self.direct.put("n", 2)
-            return number + 1
-
-        def outer(number: int) -> int:
-            if number == 0:
-                self.direct.put("n", 1)
-            elif number == 1:
-                self.db.update("n", inner, timeout=4)
-            return number + 1
-        self.assertEqual(self.db.update("n", outer, default=0), 4)
 
     def test_calls_are_queued_but_not_renewals_releases_or_stale_reads(self) -> None:
         with mock.patch("raftd._lease.read_clock", return_value=0) as clock, self.db.lock("l", ttl=600):

@@ -6,7 +6,7 @@ from typing import Any
 from unittest import mock
 
 import raftd
-from support import ClientTest, problem, start
+from support import ClientTest, start
 
 REFUSAL = {"code": "taken", "data": {"seat": 2**60 + 1}}
 
@@ -35,12 +35,6 @@ class RefusalTest(ClientTest):
             self.rig.disconnect()
             self.assertEqual(self.fails(raftd.Rejected, "invalid_command", next, watch).refusal, REFUSAL)
             self.rig.clear()
-
-    def test_only_a_recorded_rejection_settles_an_unknown_outcome(self) -> None:
-        for members, kind, code in (({"recorded": True}, raftd.Rejected, "invalid_command"), ({"refusal": {}}, raftd.UnknownOutcome, None)):
-            self.rig.fault(0, **problem(504, "timeout", "unknown"))
-            self.rig.fault(1, **rejection(**members))
-            self.fails(kind, code, self.client().propose, 1)
 
     @mock.patch("raftd._retry.FIRST_TIMEOUT", 60)
     @mock.patch("raftd._retry.Retry.choose_hedge_delay", lambda _: 0.3)

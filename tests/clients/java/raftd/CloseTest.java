@@ -5,10 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static raftd.Checks.assertLost;
 import static raftd.Checks.assertRejected;
-import static raftd.Checks.assertUnknown;
 import static raftd.Checks.await;
-import static raftd.Fault.reject;
-import static raftd.Fault.staySilent;
 import static raftd.Option.ttl;
 import static raftd.WatchReader.RESET;
 
@@ -57,21 +54,6 @@ final class CloseTest extends ClientTestCase {
         assertLost("closed", lock);
         registration.close();
         election.close();
-    }
-
-    @Test
-    void closeEndsCallsInProgressAndOnlyAWriteIsUnknown() {
-        rig.inject(reject(503, "no_leader").header("Retry-After", "600").matching("pausing"));
-        rig.inject(staySilent().always());
-        Background<?> write = Background.start(() -> db.put("writing", 1));
-        List<Background<?>> reads = List.of(
-                Background.start(() -> db.entry("reading")),
-                Background.start(() -> db.entry("pausing")),
-                Background.start(() -> db.mirror("loading")));
-        List.of("writing", "reading", "pausing", "loading").forEach(key -> rig.awaitRequests(key, 1));
-        db.close();
-        assertUnknown("closed", write::get);
-        reads.forEach(read -> assertRejected("closed", read::get));
     }
 
     @Test

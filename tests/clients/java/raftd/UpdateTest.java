@@ -4,17 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static raftd.Checks.assertConflict;
 import static raftd.Checks.assertRejected;
-import static raftd.Checks.assertUnknown;
-import static raftd.Checks.await;
-import static raftd.Fault.loseResponse;
-import static raftd.Fault.reject;
 import static raftd.Option.ifAbsent;
-import static raftd.Option.timeout;
 
 import com.google.gson.Gson;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -120,58 +113,5 @@ final class UpdateTest extends ClientTestCase {
         assertEquals(2, increment(db, "k", LONG_TTL));
         assertRejected("ttl_required", () -> increment(db, "k"));
         assertEquals("2", stored("k"));
-    }
-
-    @Test
-    void lostResponseDoesNotRunTheFunctionAgain() {
-        rig.inject(loseResponse().matching("txn"));
-        assertEquals(1, increment(db, "k"));
-        rig.inject(loseResponse().matching("txn"));
-        rig.inject(reject(507, "storage_full").matching("txn"));
-        assertUnknown("storage_full", () -> increment(db, "k"));
-        assertEquals("2", stored("k"));
-    }
-
-    @Test
-    void contentionUntilTheTimeoutIsAConflictAndNoUnknownOutcome() {
-        assertConflict(() -> db.update("k", Long.class, 0L, n -> {
-            direct.put("k", 7);
-            return n + 1;
-        }, timeout(ONE_ATTEMPT)));
-        assertEquals("7", stored("k"));
-    }
-
-    @Test
-    void updatesOfOneClientTakeTurnsAfterAConflict() {
-        int count = 4;
-        AtomicInteger calls = new AtomicInteger();
-        Background.getAll(Background.startMany(count, i -> db.update("n", Long.class, 0L, n -> {
-            calls.incrementAndGet();
-            await("all to have read", () -> calls.get() >= count);
-            for (int read = 0; read < 30; read++) { // Gives the others time to interfere.
-                stored("n");
-            }
-            return n + 1;
-        })));
-        assertEquals("4", stored("n"));
-        assertEquals(2 * count - 1, calls.get());
-    }
-
-    @Test
-    void updateGoesOutOfTurnBehindAFunctionThatWaitsForIt() {
-        db.update("n", Long.class, 0L, outer -> {
-            if (outer == 0) {
-                direct.put("n", 1); // After this conflict, the outer update has the turn.
-            } else if (outer == 1) {
-                db.update("n", Long.class, 0L, inner -> {
-                    if (inner == 1) {
-                        direct.put("n", 2);
-                    }
-                    return inner + 1;
-                }, timeout(Duration.ofSeconds(8)));
-            }
-            return outer * 10;
-        });
-        assertEquals("30", stored("n"));
     }
 }

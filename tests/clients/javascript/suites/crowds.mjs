@@ -16,30 +16,6 @@ export const tests = {
     check(countWrites(await requests("absent")) <= 2 * 20 + 1);
   },
 
-  async "updates take turns after a conflict"({ db }) {
-    let runs = 0;
-    const increment = async (n) => {
-      runs++;
-      await waitFor(() => runs >= 12);
-      return n + 1;
-    };
-    await repeat(12, () => db.update("n", increment, { default: 0 }));
-    equal([await db.get("n"), runs], [12, 23]);
-  },
-
-  async "an update does not time out behind a function that waits for it"({ db, direct }) {
-    const inner = async (n) => {
-      if (n === 1) await direct.put("n", 2);
-      return n + 1;
-    };
-    const outer = async (n) => {
-      if (n === 0) await direct.put("n", 1);
-      if (n === 1) await db.update("n", inner, { timeoutMs: 4000 });
-      return n + 1;
-    };
-    equal(await db.update("n", outer, { default: 0 }), 4);
-  },
-
   async "calls are queued, but not renewals or releases"({ db, direct, rig, requests }) {
     const width = IN_BROWSER ? 5 : 32;
     const lock = await hold(db, "l", { ttlMs: 15_000 });

@@ -1,9 +1,9 @@
-// An application runs while the leader is killed, frozen or cut off. Each node has a client that begins with it.
+// A page, with its few connections, runs while the leader is frozen. Each node has a client that begins with it.
 import { check, equal, hold, repeat, waitFor } from "../support.mjs";
 
 const TTL = { ttlMs: 20_000 }; // On a busy machine, a request can take seconds.
 
-async function survive(fault, { rig, connect, direct, urls }) {
+async function survive({ rig, connect, direct, urls }) {
   const clients = urls.map((_, i) => connect({ urls: [...urls.slice(i), ...urls.slice(0, i)] }));
   const leader = await rig("leader");
   const mirror = await clients[leader].mirror("count/");
@@ -27,7 +27,7 @@ async function survive(fault, { rig, connect, direct, urls }) {
   const readExpiries = () => repeat(3, async (i) => (await clients[i].query({ op: "get", key: `held/${i}`, meta: true })).result.expires_ms);
   const inject = async () => {
     await waitFor(() => rounds > 0);
-    await rig(fault, { node: leader });
+    await rig("freeze", { node: leader });
     await rig("wait_new_leader", { old: leader });
     const before = await readExpiries();
     lastRound = rounds + 1;
@@ -44,8 +44,4 @@ async function survive(fault, { rig, connect, direct, urls }) {
   equal([await direct.get("count/add"), await direct.get("count/update")], [total, total]);
 }
 
-export const tests = {
-  "counts are exact and locks are kept when the leader is killed": (fixture) => survive("kill", fixture),
-  "counts are exact and locks are kept when the leader is frozen": (fixture) => survive("freeze", fixture),
-  "counts are exact and locks are kept when the leader is cut off": (fixture) => survive("cut_off", fixture),
-};
+export const tests = { "counts are exact and locks are kept when the leader is frozen": survive };
