@@ -2,6 +2,7 @@
 
 import enum
 import io
+import json
 import logging
 import random
 import shutil
@@ -128,6 +129,31 @@ class PythonTest(unittest.TestCase):
         service.sandbox().propose({"op": "run", "x": {"children": []}})
         self.assertRaisesRegex(Refused, "must be int or dict, not str", service.sandbox().propose, {"op": "run", "x": "5"})
         self.assertRaisesRegex(TypeError, "Missing.*, which is not defined at run time", faulty.sandbox)
+
+    def check_other_annotations(self, source: str) -> None:
+        """The source defines the handler `run` of a program, with an x of the type int."""
+        for kind in Service, Machine:
+            program = kind("others")
+            exec(f"{source}\ndefine(program, int)", {"program": program, "json": json})
+            box = program.sandbox()
+            box.propose({"op": "run", "x": 1})
+            self.assertRaisesRegex(Refused, "must be int, not str", box.propose, {"op": "run", "x": "5"})
+
+    def test_a_quoted_name_for_the_type_checker_spoils_no_other(self) -> None:
+        define = "def define(program, Local):\n @program.command\n def run({}) -> {}: pass"
+        self.check_other_annotations(define.format("state: 'Missing', x: Local", "'Missing'"))
+        self.check_other_annotations("from __future__ import annotations\n" + define.format("state: Missing, x: int", "Missing"))
+
+    @unittest.skipUnless(sys.version_info >= (3, 14) or shutil.which("micromamba"), "needs Python 3.14 or micromamba")
+    def test_an_unquoted_name_for_the_type_checker_spoils_no_other(self) -> None:
+        if sys.version_info < (3, 14):
+            return self.repeat_in_new_python()
+        for missing in "Missing", "Missing[int] | None", "json.missing.Name":
+            self.check_other_annotations(f"def define(program, Local):\n @program.command\n def run(state: {missing}, x: Local) -> {missing}: pass")
+
+        class Order(TypedDict):
+            price: Missing  # noqa: F821
+        self.assertRaisesRegex(TypeError, "Missing, which is not defined at run time", define(Order).sandbox)
 
     @unittest.skipUnless(validate_call or shutil.which("micromamba"), "needs pydantic 2 or micromamba")
     def test_pydantic_converts_and_validates(self) -> None:

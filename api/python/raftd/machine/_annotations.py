@@ -13,6 +13,7 @@ OBJECTS = (dict, abc.Mapping, abc.MutableMapping)
 UNIONS = (typing.Union, types.UnionType)
 QUALIFIERS = ("Annotated", "Required", "NotRequired", "ReadOnly")  # By name, since they may come from typing_extensions.
 VALIDATION_PACKAGES = ("pydantic", "annotated_types")
+UNDEFINED = (NameError, AttributeError)  # The errors for a name, and for a submodule, that only a type checker imports.
 
 
 class UnsupportedType(Exception):
@@ -24,14 +25,23 @@ class UncheckedConstraint(Exception):
 
 
 def read_signature(function: abc.Callable[..., object]) -> inspect.Signature:
-    """Since Python 3.14, an unquoted annotation may have a name that is not defined yet. Then all are read as if quoted."""
-    try:
-        return inspect.signature(function)
-    except NameError:
-        if sys.version_info >= (3, 14):
-            from annotationlib import Format
-            return inspect.signature(function, annotation_format=Format.STRING)
-        raise
+    """Since Python 3.14, an unquoted annotation may have a name that is not defined yet. Only such a one is read as if quoted."""
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+        signature = inspect.signature(function, annotation_format=Format.FORWARDREF)
+        parameters = dict(signature.parameters)
+        for name, parameter in signature.parameters.items():
+            if _has_undefined_name(parameter.annotation):
+                parameters[name] = inspect.signature(function, annotation_format=Format.STRING).parameters[name]
+        return signature.replace(parameters=list(parameters.values()))
+    return inspect.signature(function)
+
+
+def _has_undefined_name(annotation: object) -> bool:
+    """A forward reference that the author has quoted, as in Optional["Tree"], has no owner."""
+    if isinstance(annotation, typing.ForwardRef):
+        return getattr(annotation, "__owner__", None) is not None
+    return any(map(_has_undefined_name, typing.get_args(annotation)))
 
 
 def is_constraint(value: object) -> bool:
@@ -49,7 +59,7 @@ def resolve_plain(annotation: Any, namespace: dict[str, Any]) -> tuple[type, ...
     if isinstance(annotation, str):
         try:
             annotation = eval(annotation, namespace)  # As typing.get_type_hints does, which fails for all parameters if one fails.
-        except NameError:
+        except UNDEFINED:
             return JSON_TYPES
     origin = typing.get_origin(annotation) or annotation
     if origin in UNIONS:
@@ -71,7 +81,7 @@ def resolve_strictly(annotation: Any, namespace: dict[str, Any], enclosing: tupl
     if isinstance(annotation, str):
         try:
             return resolve(eval(annotation, namespace))
-        except NameError:
+        except UNDEFINED:
             raise UnsupportedType(f"{annotation}, which is not defined at run time") from None
     if isinstance(annotation, typing.TypeVar):
         return resolve(*annotation.__constraints__ or [annotation.__bound__ or Any])
@@ -100,7 +110,11 @@ def _resolve_origin(origin: Any, resolve: abc.Callable[..., tuple[type, ...]]) -
     if origin in JSON_TYPES:
         return resolve_plain(origin, {})
     if hasattr(origin, "__required_keys__"):  # A TypedDict.
-        resolve(*origin.__annotations__.values(), scope=getattr(sys.modules.get(origin.__module__), "__dict__", {}))
+        try:
+            members = origin.__annotations__.values()
+        except UNDEFINED as error:
+            raise UnsupportedType(f"{error.name}, which is not defined at run time") from None
+        resolve(*members, scope=getattr(sys.modules.get(origin.__module__), "__dict__", {}))
         return (dict,)
     if module := sys.modules.get(getattr(origin, "__forward_module__", "")):  # A quoted member, which a TypedDict may have inherited.
         return resolve(origin.__forward_arg__, scope=vars(module))
