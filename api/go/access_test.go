@@ -1,10 +1,12 @@
 package raftd
 
 import (
+	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -98,12 +100,47 @@ func TestAuthorityFromTheEnvironment(t *testing.T) {
 	r := startRig(t, object{"count": 1, "tls": true})
 	t.Setenv("RAFTD_TLS_CA", r.CA)
 	add(t, connect(t, Config{URLs: r.URLs}), "n")
-	wantError(t, errorOf(connect(t, Config{URLs: r.URLs, TLS: &tls.Config{}}).Get(ctx, "n", nil)), "bad_certificate", ErrRejected)
-	for _, path := range []string{r.CA + ".missing", "go.mod"} {
-		t.Setenv("RAFTD_TLS_CA", path)
-		wantError(t, errorOf(New(Config{URLs: r.URLs})), "invalid_argument", ErrRejected)
-		connect(t, Config{URLs: r.Proxied}) // Without TLS, it needs no authority.
+	e := wantError(t, errorOf(connect(t, Config{URLs: r.URLs, TLS: &tls.Config{}}).Get(ctx, "n", nil)), "bad_certificate", ErrRejected)
+	wantDetail(t, e, "the system's store")
+	db := connect(t, Config{URLs: r.URLs})
+	db.pool.nodes[0].Load().transport.TLSClientConfig.ServerName = "other.invalid"
+	wantDetail(t, wantError(t, errorOf(db.Get(ctx, "n", nil)), "bad_certificate", ErrRejected), "come from RAFTD_TLS_CA="+r.CA)
+}
+
+func wantDetail(t *testing.T, e *Error, part string) {
+	t.Helper()
+	if !strings.Contains(e.Detail, part) {
+		t.Errorf("got the error %v, want %q in it", e, part)
 	}
+}
+
+func TestUnusableTLSSettings(t *testing.T) {
+	r := startRig(t, object{"count": 1, "tls": true})
+	rejects := func(config *tls.Config, origin string) {
+		t.Helper()
+		wantDetail(t, wantError(t, errorOf(New(Config{URLs: r.URLs, TLS: config})), "invalid_argument", ErrRejected), origin)
+		connect(t, Config{URLs: r.Proxied, TLS: config}) // Without TLS, it needs no authority.
+	}
+	rejects(&tls.Config{RootCAs: x509.NewCertPool()}, "Config.TLS.RootCAs")
+
+	node := filepath.Join(filepath.Dir(r.CA), "node1")
+	pair, err := tls.LoadX509KeyPair(node+".pem", node+".key")
+	check(t, err)
+	config := r.trust()
+	config.Certificates = []tls.Certificate{pair}
+	add(t, connect(t, Config{URLs: r.URLs, TLS: config}), "n")
+	pair.PrivateKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	rejects(&tls.Config{Certificates: []tls.Certificate{pair}}, "Certificates[0]: the key does not match")
+
+	t.Setenv("SSL_CERT_DIR", "")
+	for _, variable := range []string{"SSL_CERT_FILE", "RAFTD_TLS_CA"} {
+		for _, path := range []string{r.CA + ".missing", "go.mod"} {
+			t.Setenv(variable, path)
+			rejects(nil, variable+"="+path)
+		}
+	}
+	t.Setenv("RAFTD_TLS_CA", r.CA) // This makes SSL_CERT_FILE needless.
+	add(t, connect(t, Config{URLs: r.URLs}), "n")
 }
 
 func TestBadCertificates(t *testing.T) {
@@ -116,6 +153,14 @@ func TestBadCertificates(t *testing.T) {
 	wrongName := r.trust()
 	wrongName.ServerName = "other.invalid"
 	wantError(t, errorOf(connect(t, Config{URLs: r.URLs, TLS: wrongName}).Put(ctx, "k", 1)), "bad_certificate", ErrRejected)
+
+	// A timeout names a bad certificate rather than a dead node.
+	attempts := newRetry(scope{ctx, untrusting.closed}, untrusting.pool, newBudget(maxTimeout), 0)
+	for _, code := range []string{"unreachable", "bad_certificate", "unreachable"} {
+		attempts.node = untrusting.pool.nodes[attempts.position].Load()
+		attempts.advance(&failure{code: code})
+	}
+	equal(t, "the code of a timeout", attempts.endError().Code, "bad_certificate")
 
 	// One bad certificate does not end a call.
 	plain, _, _ := startNode(t)

@@ -26,6 +26,8 @@ type Client struct {
 	calls, staleReads, releases semaphore
 	largeWrites                 window
 
+	authorities string // the origin of the certificate authorities, for errors
+
 	lockTurns, updateTurns turns
 
 	mu        sync.Mutex // orders tasks.Add before tasks.Wait
@@ -49,7 +51,7 @@ func New(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	tlsConfig, err := config.resolveTLS(urls)
+	tlsConfig, authorities, err := config.resolveTLS(urls)
 	if err != nil {
 		return nil, err
 	}
@@ -60,11 +62,12 @@ func New(config Config) (*Client, error) {
 				header.Set("Authorization", "Bearer "+token)
 			}
 		},
-		pool:       newPool(urls, tlsConfig),
-		calls:      make(semaphore, maxCalls),
-		staleReads: make(semaphore, maxCalls),
-		releases:   make(semaphore, maxCalls),
-		closed:     newTrigger(),
+		authorities: authorities,
+		pool:        newPool(urls, tlsConfig),
+		calls:       make(semaphore, maxCalls),
+		staleReads:  make(semaphore, maxCalls),
+		releases:    make(semaphore, maxCalls),
+		closed:      newTrigger(),
 	}
 	c.cluster.Store(new(cluster))
 	return c, nil

@@ -2,7 +2,6 @@ package raftd
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"net/url"
 	"os"
 	"strconv"
@@ -94,36 +93,4 @@ func (c Config) resolveTimeout() (time.Duration, error) {
 		return 0, invalidArgument("the timeout must be from 1ms to %v, not %v", maxTimeout, c.Timeout)
 	}
 	return c.Timeout, nil
-}
-
-// resolveTLS returns a configuration that the client may modify.
-func (c Config) resolveTLS(urls []*url.URL) (*tls.Config, error) {
-	if c.TLS != nil {
-		return c.TLS.Clone(), nil
-	}
-	path := os.Getenv("RAFTD_TLS_CA")
-	if path == "" || !usesTLS(urls) {
-		return &tls.Config{}, nil
-	}
-	pem, err := os.ReadFile(path)
-	if err != nil {
-		return nil, invalidArgument("cannot load RAFTD_TLS_CA: %v", err)
-	}
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, invalidArgument("cannot load RAFTD_TLS_CA: %s has no certificate", path)
-	}
-	return &tls.Config{RootCAs: roots}, nil
-}
-
-func usesTLS(urls []*url.URL) bool {
-	for _, u := range urls {
-		if u.Scheme == "https" {
-			return true
-		}
-	}
-	return false
 }

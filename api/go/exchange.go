@@ -91,6 +91,9 @@ func (c *Client) open(s scope, cl *cluster, req *request, a attempt) (*exchange,
 		if x.sent.Load() && x.ctx.Err() == nil && a.node.url.Scheme == "http" && cl.id.Load() == nil {
 			f.detail += "; if the node uses TLS, its URL must begin with https://"
 		}
+		if f.code == "bad_certificate" {
+			f.detail += "; the certificate authorities come from " + c.authorities
+		}
 		return nil, f
 	}
 	x.body, x.length = resp.Body, resp.ContentLength

@@ -29,6 +29,18 @@ func (f *failure) transient() bool {
 		(f.status >= 500 && f.status != http.StatusInsufficientStorage)
 }
 
+// rank orders failures by how well they explain a timeout: a node's error, then
+// a bad certificate, then a dead node.
+func (f *failure) rank() int {
+	switch {
+	case f.status != 0:
+		return 2
+	case f.code == "bad_certificate":
+		return 1
+	}
+	return 0
+}
+
 func (f *failure) toError(class error) *Error {
 	err := &Error{Code: f.code, Detail: f.detail, Status: f.status, class: class}
 	if f.refusal != nil {

@@ -143,9 +143,8 @@ func (r *retry) isFinal(f *failure) bool {
 // advance leaves the node that has failed, and returns the pause before the
 // next attempt.
 func (r *retry) advance(f *failure) time.Duration {
-	// A node's error explains more than a dead node, and either explains more
-	// than an attempt that the end of the call has cut short.
-	if f.status != 0 || r.cause == nil || (r.cause.status == 0 && r.left() > 0) {
+	// An attempt that the end of the call has cut short explains nothing.
+	if r.cause == nil || (f.rank() >= r.cause.rank() && (f.rank() > 0 || r.left() > 0)) {
 		r.cause = f
 	}
 	// New connections would add to an overload, and a node may well be slower

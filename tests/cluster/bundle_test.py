@@ -303,8 +303,8 @@ class BundleTest(unittest.TestCase):
         for _ in range(3):
             self.run_script("--next-authority")
             steps.append(self.unpack("node1"))
-        trusts = [[subprocess.run(["openssl", "verify", "-CAfile", truster / "trusted.pem", signed / "node.pem"], capture_output=True,
-                                  check=False).returncode == 0 for signed in steps] for truster in steps]
+        trusts = [[subprocess.run(["openssl", "verify", "-x509_strict", "-CAfile", truster / "trusted.pem", signed / "node.pem"],
+                                  capture_output=True, check=False).returncode == 0 for signed in steps] for truster in steps]
         self.assertEqual(trusts, [[True, True, False, False], [True] * 4, [True] * 4, [False, False, True, True]])
 
     def read_authorities(self):

@@ -1,6 +1,5 @@
 """Connections that another thread or task can abort, and their pool. Deadlines are times of `time.monotonic`."""
 
-import os
 import socket
 import ssl
 import struct
@@ -139,26 +138,6 @@ class Connection:
         if left <= 0:
             raise TimeoutError("timed out")
         return left
-
-
-class Trust:
-    """The caller's TLS context, or else one that trusts the system's authorities and the file in RAFTD_TLS_CA."""
-
-    def __init__(self, context: ssl.SSLContext | None) -> None:
-        self._context = context
-        self._file = os.environ.get("RAFTD_TLS_CA")
-        self.hint = ""  # An addition to the error for an invalid certificate.
-
-    def load_context(self) -> ssl.SSLContext:
-        if self._context is None:
-            context = ssl.create_default_context()
-            try:
-                if self._file:
-                    context.load_verify_locations(self._file)
-            except OSError as error:  # The variable may be meant for a node, while the system's authorities suffice.
-                self.hint = f"; cannot load RAFTD_TLS_CA={self._file}: {error}"
-            self._context = context
-        return self._context
 
 
 class Pool:

@@ -10,7 +10,6 @@ from typing import Any
 
 from ._arguments import check_integer, check_key, check_prefix, check_seconds, check_write_timeout, encode_json
 from ._commands import parse_list
-from ._connection import Trust
 from ._history import History, read_history
 from ._lock import LockLease
 from ._mirror import Replica
@@ -21,6 +20,7 @@ from ._settings import build_headers, parse_nodes
 from ._stream import Stream
 from ._topics import E, KeyTopic, QueryTopic, Topic
 from ._transport import Transport, build_read
+from ._trust import Trust
 from ._types import Consistency, Entry, Event, Response
 from ._update import Function, Update
 from ._wait import Accept, Wait

@@ -54,6 +54,11 @@ class Failure(Exception):
         return Rejected(self.code, self.detail, self.status, refusal=self.refusal)
 
     @property
+    def rank(self) -> int:
+        """A node's error explains a timeout better than a bad certificate, and that better than a dead node."""
+        return 2 if self.status is not None else 1 if self.code == "bad_certificate" else 0
+
+    @property
     def transient(self) -> bool:
         if self.code == "retry_too_late":
             return False
@@ -141,7 +146,7 @@ class Retry:
 
     def advance(self, failure: Failure) -> float:
         """Moves on to the next node, and returns the pause before its attempt."""
-        if failure.status is not None or self.cause.status is None:  # A node's error explains more than a dead node.
+        if failure.rank >= self.cause.rank:
             self.cause = failure
         count = len(self._rotation.nodes)
         failed, self._position = self._position, (self._position + 1) % count

@@ -16,7 +16,7 @@ from typing import Any, Literal, TypeAlias, get_args
 from urllib.parse import urlencode
 
 from ._arguments import check_header, check_write_timeout, encode_json
-from ._connection import Connection, Pool, Trust
+from ._connection import Connection, Pool
 from ._errors import Rejected, ResultOmitted, Unavailable, UnknownOutcome
 from ._hedge import Outcome, Race, FinalRejection
 from ._http import Exchange
@@ -26,6 +26,7 @@ from ._retry import Attempt, Failure, Retry, Rotation, read_clock
 from ._runtime import Job, Runtime
 from ._scope import Scope
 from ._settings import Node
+from ._trust import Trust
 from ._types import Consistency, Response
 from ._window import LARGE_WRITE, WINDOW, Place
 
@@ -352,7 +353,7 @@ class Transport:
             await connection.connect(addresses, context, deadline)
             return deadline
         except ssl.SSLCertVerificationError as error:
-            raise Failure("bad_certificate", f"{node.url}: {error}{self._trust.hint}") from error
+            raise Failure("bad_certificate", f"{node.url}: {self._trust.explain(error)}") from error
         except OSError as error:
             raise Failure("unreachable", f"{node.url}: {error}") from error
 

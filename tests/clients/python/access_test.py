@@ -1,12 +1,17 @@
 """Tokens and TLS."""
 
+import itertools
 import os
 import ssl
+import tempfile
 import traceback
 from unittest import mock
 
 import raftd
-from support import ClientTest, start, until_synced
+from certificate_kinds import Maker, openssl
+from raftd._retry import Failure, Retry, Rotation
+from raftd._settings import parse_nodes
+from support import ClientTest, dead_url, start, until_synced
 
 TOKEN = "secret-token-of-the-app"
 REVOKED = "secret-token-to-revoke"
@@ -54,6 +59,15 @@ class TokensTest(ClientTest):
 class TlsTest(ClientTest):
     options = {"count": 1, "tls": True}
 
+    def make_folder(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        return folder.name
+
+    def reject(self, urls, **options):
+        """Returns the error's detail for a write that would outlast the test if it kept trying."""
+        return self.fails(raftd.Rejected, "bad_certificate", self.client(urls, timeout=600, **options).put, "k", 1).detail
+
     def test_own_authority(self):
         db = self.client(self.rig.urls, ssl=ssl.create_default_context(cafile=self.rig.ca))
         db.put("k", "x" * 100_000)
@@ -68,11 +82,35 @@ class TlsTest(ClientTest):
     def test_authority_from_the_environment(self):
         with mock.patch.dict(os.environ, RAFTD_TLS_CA=self.rig.ca):
             self.assertEqual(self.client(self.rig.urls).add("n"), 1)
-            self.fails(raftd.Rejected, "bad_certificate", self.client(self.rig.urls, ssl=ssl.create_default_context()).get, "k")
-        with mock.patch.dict(os.environ, RAFTD_TLS_CA=self.rig.ca + ".missing"):
-            self.assertIn("cannot load RAFTD_TLS_CA", self.fails(raftd.Rejected, "bad_certificate", self.client(self.rig.urls).get, "k").detail)
-            with mock.patch.dict(os.environ, SSL_CERT_FILE=self.rig.ca):
-                self.assertEqual(self.client(self.rig.urls).add("n"), 2)
+            self.assertIn("come from the option ssl", self.reject(self.rig.urls, ssl=ssl.create_default_context()))
+        other = Maker(self.make_folder())
+        path = str(other.write(other.root.text))
+        for variable in "RAFTD_TLS_CA", "SSL_CERT_FILE":
+            with mock.patch.dict(os.environ, {variable: path}):
+                self.assertRegex(self.reject(self.rig.urls), f"come from .*{variable}={path} and .*the system's store")
+
+    def test_unusable_authorities_fail_without_a_node(self):
+        dead = dead_url().replace("http", "https")
+        for variable, path in itertools.product(("RAFTD_TLS_CA", "SSL_CERT_FILE"), (self.rig.ca + ".missing", os.devnull, __file__)):
+            with mock.patch.dict(os.environ, {"SSL_CERT_DIR": "", variable: path}):
+                self.assertIn(f"cannot load {variable}={path}", self.reject([dead, dead_url()]))
+        with mock.patch.dict(os.environ, RAFTD_TLS_CA=self.rig.ca, SSL_CERT_FILE=os.devnull):
+            self.client(self.rig.urls).put("k", 1)
+
+    def test_authority_without_key_usage(self):
+        folder = self.make_folder()
+        lax = f"{folder}/ca.pem"  # It has the key and the subject of the rig's authority.
+        openssl("req", "-x509", "-key", self.rig.ca.replace(".pem", ".key"), "-subj", "/CN=raftd test authority", "-out", lax)
+        context, good = (ssl.create_default_context(cafile=file) for file in (lax, self.rig.ca))
+        context.verify_flags = good.verify_flags = good.verify_flags | ssl.VERIFY_X509_STRICT  # The default since Python 3.13.
+        self.assertRegex(self.reject(self.rig.urls, ssl=context), "needs keyUsage.*VERIFY_X509_STRICT")
+        self.client(self.rig.urls, ssl=good).put("k", 1)
+
+    def test_timeout_names_a_bad_certificate_rather_than_a_dead_node(self):
+        retry = Retry(Rotation(parse_nodes(self.rig.urls)), 600)
+        for code in "unreachable", "bad_certificate", "unreachable":
+            retry.advance(Failure(code, ""))
+        self.assertEqual(retry.cause.code, "bad_certificate")
 
     def test_http_at_a_tls_port_gets_a_hint(self):
         db = self.client(self.rig.urls[0].replace("https", "http"), timeout=1)

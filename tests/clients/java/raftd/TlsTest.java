@@ -13,6 +13,7 @@ import static raftd.Option.timeout;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Files;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.Test;
@@ -41,6 +43,8 @@ final class TlsTest extends ClientTestCase {
         public static void main(String[] args) {
             try (RaftdClient client = RaftdClient.builder().build()) {
                 System.out.println(client.add("n", 1));
+            } catch (IllegalArgumentException | RaftdException e) {
+                System.out.println(e);
             }
         }
     }
@@ -62,12 +66,30 @@ final class TlsTest extends ClientTestCase {
         return RaftdClient.builder().urls(urls).timeout(Duration.ofMinutes(10));
     }
 
-    private SSLContext trustingContext() throws GeneralSecurityException, IOException {
-        KeyStore roots = KeyStore.getInstance(KeyStore.getDefaultType());
+    private KeyStore trustingStore() throws GeneralSecurityException, IOException {
+        KeyStore roots = KeyStore.getInstance("PKCS12");
         roots.load(null, null);
         try (InputStream pem = Files.newInputStream(rig.authority())) {
             roots.setCertificateEntry("rig", CertificateFactory.getInstance("X.509").generateCertificate(pem));
         }
+        return roots;
+    }
+
+    private Path writeTrustStore(Path folder) throws GeneralSecurityException, IOException {
+        Path file = folder.resolve("trust.p12");
+        try (OutputStream out = Files.newOutputStream(file)) {
+            trustingStore().store(out, "secret".toCharArray());
+        }
+        return file;
+    }
+
+    /** Returns the result or the error of a write in a JVM with these properties of {@code javax.net.ssl}. */
+    private String addWithProperties(String... properties) throws IOException {
+        String[] options = Stream.of(properties).map(property -> "-Djavax.net.ssl." + property).toArray(String[]::new);
+        return String.join("\n", ChildJvm.run(Defaults.class, Map.of("RAFTD_URLS", url()), options));
+    }
+
+    private static SSLContext newContext(KeyStore roots) throws GeneralSecurityException {
         TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         trust.init(roots);
         SSLContext context = SSLContext.getInstance("TLS");
@@ -100,7 +122,7 @@ final class TlsTest extends ClientTestCase {
 
     @Test
     void contextOfTheCallerIsUsed() throws GeneralSecurityException, IOException {
-        assertEquals(1, connect(patientBuilder(url()).sslContext(trustingContext())).add("n", 1));
+        assertEquals(1, connect(patientBuilder(url()).sslContext(newContext(trustingStore()))).add("n", 1));
     }
 
     @Test
@@ -127,9 +149,45 @@ final class TlsTest extends ClientTestCase {
     }
 
     @Test
+    void unusableStoreOfTheJvmIsRejectedByName(@TempDir Path folder) throws GeneralSecurityException, IOException {
+        Path file = writeTrustStore(folder);
+        String store = "trustStore=" + file;
+        String error = "IllegalArgumentException: cannot load javax.net.ssl.";
+        assertEquals("1", addWithProperties(store, "trustStorePassword=secret"));
+        String withoutPassword = addWithProperties(store);
+        assertContains(error + store, withoutPassword);
+        assertContains("trustStorePassword", withoutPassword);
+        assertContains(error + store, addWithProperties(store, "trustStorePassword=wrong"));
+        assertContains(error + store + ".missing", addWithProperties(store + ".missing"));
+        assertContains(error + "keyStore=" + file, addWithProperties("keyStore=" + file, "keyStorePassword=wrong"));
+    }
+
+    @Test
+    void contextWithoutAuthoritiesFailsAtOnce(@TempDir Path folder) throws GeneralSecurityException, IOException {
+        KeyStore withoutPassword = KeyStore.getInstance(writeTrustStore(folder).toFile(), (char[]) null);
+        SSLContext context = newContext(withoutPassword);
+        RaftdClient client = connect(patientBuilder(url(), rig.deadUrl()).sslContext(context));
+        assertContains("password; the certificate authorities come from the option sslContext",
+                assertRejected("bad_certificate", () -> client.put("k", 1)).getMessage());
+
+        MockNode silent = closeAfterTest(new MockNode(MockNode::readRequest));
+        RaftdClient afterAttempt = connect(patientBuilder(silent.url(), url()).sslContext(context));
+        assertThrows(UnknownOutcomeException.class, () -> afterAttempt.put("k", 1));
+    }
+
+    @Test
+    void timeoutNamesABadCertificateRatherThanADeadNode() {
+        NodeUrl url = NodeUrl.parse(url());
+        Retry retry = new Retry(new Nodes(List.of(url)), new Scope(), Deadline.after(Duration.ofMinutes(10)), null);
+        retry.backOff(Failure.ofCertificate(url, "expired", null));
+        retry.backOff(Failure.ofConnection(url, "refused", null, false));
+        assertEquals("bad_certificate", retry.explainEnd().code());
+    }
+
+    @Test
     void unknownAuthorityFailsAtOnce() {
         RaftdClient client = connect(patientBuilder(url(), url()));
-        assertRejected("bad_certificate", () -> client.put("k", 1));
+        assertContains("JVM's truststore", assertRejected("bad_certificate", () -> client.put("k", 1)).getMessage());
         assertRejected("bad_certificate", () -> client.mirror("k"));
         assertRejected("bad_certificate", () -> client.watch("k").iterator().hasNext());
         assertRejected("bad_certificate", () -> client.lock("k"));
@@ -142,7 +200,7 @@ final class TlsTest extends ClientTestCase {
         String unnamed = startRelay("127.0.0.2");
         for (RaftdClient.Builder builder : List.of(
                 patientBuilder(unnamed).trust(rig.authority()),
-                patientBuilder(unnamed).sslContext(trustingContext()))) {
+                patientBuilder(unnamed).sslContext(newContext(trustingStore())))) {
             assertRejected("bad_certificate", () -> connect(builder).put("k", 1));
         }
         assertEquals(1, connect(unnamed, url()).add("n", 1), "one bad certificate does not end a call");

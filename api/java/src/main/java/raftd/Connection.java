@@ -6,9 +6,9 @@ import java.io.OutputStream;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
-import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
 
 /**
  * A connection to a node, with or without TLS. Its operations block, and have no timeout. An interrupt ends them, and
@@ -34,7 +34,7 @@ final class Connection {
     }
 
     /** Makes a new connection ready for requests. Does nothing on one that has been used. */
-    void prepare(NodeUrl url, SSLContext tls) throws IOException {
+    void prepare(NodeUrl url, TrustedAuthorities tls) throws IOException {
         if (in != null) {
             return;
         }
@@ -44,9 +44,9 @@ final class Connection {
         out = socket.getOutputStream();
     }
 
-    private Socket shakeHands(NodeUrl url, SSLContext tls) throws IOException {
-        SSLSocket socket =
-                (SSLSocket) tls.getSocketFactory().createSocket(channel.socket(), url.host(), url.port(), true);
+    private Socket shakeHands(NodeUrl url, TrustedAuthorities tls) throws IOException {
+        SSLSocketFactory factory = tls.context().getSocketFactory();
+        SSLSocket socket = (SSLSocket) factory.createSocket(channel.socket(), url.host(), url.port(), true);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS"); // By default, any host name is accepted.
         socket.setSSLParameters(parameters);

@@ -42,6 +42,9 @@ final class Exchange implements AutoCloseable {
             connect(request);
             response = transmit(request.encode(url(), transport.token(), cluster, attempt.timeout()));
         } catch (IOException e) {
+            if (!sent && TrustedAuthorities.haveRejected(e)) {
+                throw Failure.ofCertificate(url(), transport.tls().explain(e), e);
+            }
             boolean mayNeedTls = sent && !scope.shouldStop() && !url().usesTls() && cluster.id() == null;
             String hint = mayNeedTls ? "; if the node uses TLS, its URL must begin with https://" : "";
             throw Failure.ofConnection(url(), describe(e) + hint, e, sent);

@@ -1,7 +1,6 @@
 package raftd;
 
 import java.io.IOException;
-import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.Optional;
 
@@ -43,12 +42,12 @@ final class Failure extends Exception {
 
     /** Returns the failure for an error of the network, before or after a byte of the request was sent. */
     static Failure ofConnection(NodeUrl url, String reason, IOException cause, boolean sent) {
-        String code = isAboutCertificate(cause) ? BAD_CERTIFICATE : UNREACHABLE;
-        return new Failure(code, url + ": " + reason, 0, sent ? Outcome.UNKNOWN : Outcome.REJECTED, cause);
+        return new Failure(UNREACHABLE, url + ": " + reason, 0, sent ? Outcome.UNKNOWN : Outcome.REJECTED, cause);
     }
 
-    private static boolean isAboutCertificate(Throwable error) {
-        return error != null && (error instanceof CertificateException || isAboutCertificate(error.getCause()));
+    /** Returns the failure for a handshake in which the client has not accepted the node's certificate. */
+    static Failure ofCertificate(NodeUrl url, String reason, IOException cause) {
+        return new Failure(BAD_CERTIFICATE, url + ": " + reason, 0, Outcome.REJECTED, cause);
     }
 
     /** Returns the failure for a success that raftd would not send. */
@@ -104,9 +103,17 @@ final class Failure extends Exception {
         return status != 0;
     }
 
+    /** Orders failures by how well they explain a timeout: a node's error, a bad certificate, and a dead node. */
+    int rank() {
+        if (hasStatus()) {
+            return 2;
+        }
+        return isBadCertificate() ? 1 : 0;
+    }
+
     /** Returns true if another attempt can succeed. */
     boolean isTransient() {
-        if (code.equals("retry_too_late")) {
+        if (code.equals("retry_too_late") || TrustedAuthorities.areMissing(getCause())) {
             return false;
         }
         return !hasStatus() || isOverload() || (status >= 500 && status != INSUFFICIENT_STORAGE);

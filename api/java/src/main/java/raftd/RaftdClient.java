@@ -540,13 +540,17 @@ public final class RaftdClient implements AutoCloseable {
          * Returns a client. It sends no request, so it succeeds even while the cluster is down.
          *
          * @return the client, which the caller must close
-         * @throws IllegalArgumentException if a URL, the token or the file of authorities is invalid
+         * @throws IllegalArgumentException if a URL, the token, the authorities or the JVM's keystore is invalid
          */
         public RaftdClient build() {
             Settings settings = new Settings(System.getenv());
             List<NodeUrl> nodes = settings.resolveUrls(urls);
-            SSLContext tls = authorities != null ? TrustedAuthorities.newContext(authorities, false) : sslContext;
-            if (tls == null) {
+            TrustedAuthorities tls;
+            if (authorities != null) {
+                tls = TrustedAuthorities.ofFile(authorities);
+            } else if (sslContext != null) {
+                tls = new TrustedAuthorities(sslContext, "the option sslContext");
+            } else {
                 tls = settings.resolveTls(nodes);
             }
             return new RaftdClient(new Transport(nodes, settings.resolveToken(token), tls, codec, timeout));

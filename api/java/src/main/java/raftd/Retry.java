@@ -117,9 +117,8 @@ final class Retry {
         if (scope.shouldStop()) {
             throw explainEnd();
         }
-        // A node's error explains more than a dead node, and either explains more than an attempt that the deadline
-        // has cut short.
-        if (failure.hasStatus() || cause == null || (!cause.hasStatus() && !deadline.hasPassed())) {
+        // An attempt that the deadline has cut short explains nothing.
+        if (cause == null || (failure.rank() >= cause.rank() && (failure.rank() > 0 || !deadline.hasPassed()))) {
             cause = failure;
         }
         // New connections would add to an overload, and a node may well be slower than a very short call.

@@ -1,12 +1,10 @@
 package raftd;
 
 import java.nio.file.Path;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import javax.net.ssl.SSLContext;
 
 /** The defaults of a client, some of which come from the environment. */
 final class Settings {
@@ -38,20 +36,13 @@ final class Settings {
         return text == null ? null : Arguments.checkHeader("the token", text.strip()); // A file ends with a newline.
     }
 
-    /** Returns the context for a client that sets none, or null if no URL needs one. */
-    SSLContext resolveTls(List<NodeUrl> urls) {
+    /** Returns the authorities of a client that sets none, or null if no URL needs any. */
+    TrustedAuthorities resolveTls(List<NodeUrl> urls) {
         if (urls.stream().noneMatch(NodeUrl::usesTls)) {
             return null;
         }
         String file = readVariable("RAFTD_TLS_CA", null);
-        if (file != null) {
-            return TrustedAuthorities.newContext(Path.of(file), true);
-        }
-        try {
-            return SSLContext.getDefault();
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalArgumentException("cannot load the JDK's settings for TLS: " + e.getCause(), e);
-        }
+        return file == null ? TrustedAuthorities.ofJvm() : TrustedAuthorities.ofVariable(Path.of(file));
     }
 
     private String readVariable(String name, String fallback) {

@@ -3,7 +3,6 @@ package raftd;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
-import javax.net.ssl.SSLContext;
 
 /** The settings, connections and threads that all calls of one client share. */
 final class Transport {
@@ -18,7 +17,7 @@ final class Transport {
 
     private final Nodes nodes;
     private final String token;
-    private final SSLContext tls;
+    private final TrustedAuthorities tls;
     private final Codec codec;
     private final Duration timeout;
 
@@ -33,7 +32,7 @@ final class Transport {
             new Queues(new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS), new CallQueue(MAX_CALLS));
 
     /** The token and the codec may be null, and so may {@code tls} if no URL needs it. */
-    Transport(List<NodeUrl> urls, String token, SSLContext tls, Codec codec, Duration timeout) {
+    Transport(List<NodeUrl> urls, String token, TrustedAuthorities tls, Codec codec, Duration timeout) {
         this.nodes = new Nodes(urls);
         this.token = token;
         this.tls = tls;
@@ -50,7 +49,7 @@ final class Transport {
         return token;
     }
 
-    SSLContext tls() {
+    TrustedAuthorities tls() {
         return tls;
     }
 

@@ -1,45 +1,124 @@
 package raftd;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.util.stream.Collectors.joining;
 
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.security.InvalidAlgorithmParameterException;
 import java.security.KeyStore;
+import java.security.KeyStoreException;
+import java.security.NoSuchAlgorithmException;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
-/** Builds the TLS context for the certificate authorities in a PEM file. */
-final class TrustedAuthorities {
+/**
+ * A TLS context, and the origin of its certificate authorities for errors. Each factory throws
+ * {@link IllegalArgumentException} for settings that no node can satisfy.
+ */
+record TrustedAuthorities(SSLContext context, String origin) {
+    private static final String TRUST_STORE = "javax.net.ssl.trustStore";
+
+    /** The customary names of a truststore that is no file, such as a token of PKCS #11 or the store of Windows. */
+    private static final List<String> NO_FILE = List.of("", "NONE", "NUL");
+
     /** A {@link CertificateFactory} fails at any other block, such as a key. */
     private static final Pattern CERTIFICATE =
             Pattern.compile("-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----");
 
-    private TrustedAuthorities() {}
+    /** Trusts only the authorities in a PEM file. */
+    static TrustedAuthorities ofFile(Path pem) {
+        String origin = "trust(" + pem + ")";
+        return new TrustedAuthorities(newContext(pem, origin, List.of()), origin);
+    }
 
-    /**
-     * Returns a context that trusts the authorities in a file, and those of the JDK if {@code includesDefaults} is set.
-     *
-     * @throws IllegalArgumentException if the file cannot be read, or has no certificate
-     */
-    static SSLContext newContext(Path pem, boolean includesDefaults) {
+    /** Trusts the authorities in the PEM file of {@code RAFTD_TLS_CA}, and those of the JVM if it has any. */
+    static TrustedAuthorities ofVariable(Path pem) {
+        String source = "RAFTD_TLS_CA=" + pem;
+        return new TrustedAuthorities(newContext(pem, source, listDefaults()), source + " and " + describeDefaults());
+    }
+
+    /** Returns the JVM's default context. */
+    static TrustedAuthorities ofJvm() {
+        SSLContext context;
+        try {
+            context = SSLContext.getDefault();
+        } catch (NoSuchAlgorithmException e) {
+            checkDefaults();
+            throw cannotLoad(describeProperty("javax.net.ssl.keyStore"), e);
+        }
+        if (!context.getProtocol().equals("Default")) { // The system properties do not apply.
+            return new TrustedAuthorities(context, "SSLContext.setDefault");
+        }
+        checkDefaults();
+        return new TrustedAuthorities(context, describeDefaults());
+    }
+
+    /** Returns true if a handshake has failed because the client has not accepted the node's certificate. */
+    static boolean haveRejected(Throwable error) {
+        return areMissing(error) || listCauses(error).anyMatch(CertificateException.class::isInstance);
+    }
+
+    /** Returns true if a handshake has failed because the caller's context has no authority. Nothing else shows it. */
+    static boolean areMissing(Throwable error) {
+        return listCauses(error).anyMatch(cause ->
+                cause instanceof InvalidAlgorithmParameterException && cause.toString().contains("trustAnchors"));
+    }
+
+    /** Returns the reason for an error that {@link #haveRejected} accepts. */
+    String explain(IOException error) {
+        String reason = areMissing(error) ? "the truststore is empty, or lacks its password" : error.getMessage();
+        return reason + "; the certificate authorities come from " + origin;
+    }
+
+    /** The JVM silently replaces a missing truststore by its own, and reads one without its password as empty. */
+    private static void checkDefaults() {
+        String name = System.getProperty(TRUST_STORE, "");
+        if (!NO_FILE.contains(name) && !(Files.isRegularFile(Path.of(name)) && Files.isReadable(Path.of(name)))) {
+            throw cannotLoad(describeDefaults(), new IOException("the file is missing or unreadable"));
+        }
+        if (listDefaults().isEmpty()) {
+            throw cannotLoad(describeDefaults(), new KeyStoreException(
+                    "it has no certificate authority, or needs its password in " + TRUST_STORE + "Password"));
+        }
+    }
+
+    private static String describeDefaults() {
+        return System.getProperty(TRUST_STORE, "").isEmpty() ? "the JVM's truststore" : describeProperty(TRUST_STORE);
+    }
+
+    private static String describeProperty(String name) {
+        return name + "=" + System.getProperty(name, "");
+    }
+
+    private static IllegalArgumentException cannotLoad(String source, Exception error) {
+        String reasons = listCauses(error).map(Throwable::toString).collect(joining(": "));
+        return new IllegalArgumentException("cannot load " + source + ": " + reasons, error);
+    }
+
+    private static Stream<Throwable> listCauses(Throwable error) {
+        return Stream.iterate(error, Objects::nonNull, Throwable::getCause);
+    }
+
+    private static SSLContext newContext(Path pem, String source, List<Certificate> others) {
         try {
             List<Certificate> authorities = readCertificates(pem);
-            if (includesDefaults) {
-                authorities.addAll(listDefaults());
-            }
+            authorities.addAll(others);
             KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
             store.load(null, null);
             for (Certificate authority : authorities) {
@@ -49,7 +128,7 @@ final class TrustedAuthorities {
             context.init(null, newTrustManagers(store), null);
             return context;
         } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
-            throw new IllegalArgumentException("cannot load the certificate authorities in " + pem + ": " + e, e);
+            throw cannotLoad(source, e);
         }
     }
 
@@ -67,12 +146,16 @@ final class TrustedAuthorities {
         return certificates;
     }
 
-    private static List<Certificate> listDefaults() throws GeneralSecurityException {
+    private static List<Certificate> listDefaults() {
         List<Certificate> authorities = new ArrayList<>();
-        for (TrustManager manager : newTrustManagers(null)) {
-            if (manager instanceof X509TrustManager x509) {
-                authorities.addAll(List.of(x509.getAcceptedIssuers()));
+        try {
+            for (TrustManager manager : newTrustManagers(null)) {
+                if (manager instanceof X509TrustManager x509) {
+                    authorities.addAll(List.of(x509.getAcceptedIssuers()));
+                }
             }
+        } catch (GeneralSecurityException e) {
+            throw cannotLoad(describeDefaults(), e);
         }
         return authorities;
     }
