@@ -1,3 +1,11 @@
+// The symbols of `using`, for projects whose `lib` lacks them.
+declare global {
+  interface SymbolConstructor {
+    readonly dispose: unique symbol;
+    readonly asyncDispose: unique symbol;
+  }
+}
+
 /**
  * A client of one cluster. It retries on other nodes, and applies each write at most once.
  *
@@ -5,7 +13,7 @@
  * An invalid argument or an unknown option causes a `TypeError`, and a time that is out of range a `RangeError`.
  */
 export class Client {
-  /** Opens no connection. */
+  /** Opens no connection. Throws if a URL needs TLS, and Node could not load `NODE_EXTRA_CA_CERTS`. */
   constructor(options?: ClientOptions);
 
   /** Returns the value, or `undefined` if the key is absent. */
@@ -96,6 +104,7 @@ export class Client {
 
   /** Ends all calls, watches, mirrors and registrations. Signals and releases all locks, without waiting for their blocks. Can be repeated. */
   close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export interface ClientOptions {
@@ -103,7 +112,10 @@ export interface ClientOptions {
   urls?: string | readonly string[] | undefined;
   /** Default: `RAFTD_TOKEN`. */
   token?: string | undefined;
-  /** Replaces the global `fetch`, for example to present a client certificate. It must obey `init.signal`, and must not retry. */
+  /**
+   * Replaces the global `fetch`, for example to present a client certificate. It must obey `init.signal`, and must not retry.
+   * In Node, give it a dispatcher with `allowH2: false`, or else one hung connection blocks all requests to its URL.
+   */
   fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** Further headers of each request. */
   headers?: Record<string, string>;
@@ -184,6 +196,7 @@ export interface RegisterOptions extends CallOptions {
 export interface Registration {
   /** Stops the renewals, and deletes the key unless it has another value by now. */
   close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export interface Entry<T = any> {
@@ -265,6 +278,7 @@ export interface Mirror<T = any> extends ReadonlyMap<string, T> {
   changed(options?: CallOptions): Promise<boolean>;
   /** Stops the updates. The last state stays readable. */
   close(): void;
+  [Symbol.dispose](): void;
 }
 
 export interface Lock {

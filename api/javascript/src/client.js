@@ -193,7 +193,7 @@ export class Client {
       await close();
       throw error;
     }
-    return { close };
+    return { close, [Symbol.asyncDispose]: close };
   }
 
   /** @param {unknown} command @param {WriteOptions} options */
@@ -227,6 +227,10 @@ export class Client {
   async close() {
     this.#closing.abort(new Rejected("closed", "the client is closed"));
     await Promise.all(Array.from(this.#leases, (lease) => lease.release()));
+  }
+
+  [Symbol.asyncDispose]() {
+    return this.close();
   }
 
   /**

@@ -49,7 +49,6 @@ export function classifyException(url, thrown) {
   if (thrown instanceof RangeError) return new Failure(new Rejected("too_large", `${url}: ${thrown.message}; ${TOO_LARGE_CURE}`), true);
   const cause = findCause(thrown);
   const detail = `${url}: ${cause?.name === "AbortError" ? "no response in time" : cause?.message}${suggestCause(url, thrown, cause)}`;
-  if (/CERT|UNABLE_TO_VERIFY/.test(cause?.code)) return new Failure(new Unavailable("bad_certificate", detail), false);
   const neverConnected = ["connect", "getaddrinfo"].includes(cause?.syscall) || cause?.code === "UND_ERR_CONNECT_TIMEOUT";
   return new Failure(new Unavailable("unreachable", detail), !neverConnected);
 }

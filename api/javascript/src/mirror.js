@@ -93,6 +93,10 @@ export class Mirror {
     this.#scope.abort(new Rejected("closed", "the mirror is closed"));
   }
 
+  [Symbol.dispose]() {
+    this.close();
+  }
+
   get #isClosed() {
     return this.#scope.signal.reason?.code === "closed";
   }

@@ -20,6 +20,15 @@ export function choosePauseMs(failures) {
   return Math.min(20 * 2 ** failures, 1000) * (1 + Math.random()) / 2;
 }
 
+/**
+ * Returns how much an error explains: a response more than a bad certificate, and that more than a dead node.
+ * @param {Rejected} error
+ */
+function rankError({ status, code }) {
+  if (status !== undefined) return 2;
+  return code === "bad_certificate" ? 1 : 0;
+}
+
 /** The attempts of one call. A round tries each node once. */
 export class Retry {
   #nodes;
@@ -33,7 +42,7 @@ export class Retry {
   #badCertificates = 0;
   /** The longest `Retry-After` of this round. */
   #retryAfterMs = 0;
-  /** @type {Rejected | undefined} The last error. One with a status stays, since it explains more than a dead node does. */
+  /** @type {Rejected | undefined} The last of the errors that explain most. */
   cause;
   /** The time that the node gets for the present attempt. */
   attemptMs = 0;
@@ -133,7 +142,7 @@ export class Retry {
     this.leaveNode(movesOthers);
 
     const backoffMs = choosePauseMs(this.#failures + 1);
-    if (failure.error.status !== undefined || this.cause?.status === undefined) this.cause = failure.error;
+    if (!this.cause || rankError(failure.error) >= rankError(this.cause)) this.cause = failure.error;
     if (this.#failures % count === 0) this.#retryAfterMs = 0;
     this.#retryAfterMs = Math.max(this.#retryAfterMs, failure.retryAfterMs);
     this.#failures++;

@@ -2,6 +2,7 @@
 import { checkDuration, makeHeaders, parseUrls } from "./arguments.js";
 import { getCallLimit, getLargeWriteLimit, OVERFLOW_AFTER, OVERFLOW_MAX, RECONNECT_TURN_MS, RECONNECTS_MAX } from "./capacity.js";
 import { retireConnections, trackConnections } from "./connections.js";
+import { makeHttp1Option } from "./dispatcher.js";
 import { Rejected, ResultOmitted, Unavailable, UnknownOutcome } from "./errors.js";
 import { classifyException, classifyProblem } from "./failure.js";
 import { Race } from "./hedge.js";
@@ -11,6 +12,7 @@ import { IS_BROWSER, makeRandomId, readEnvironment, startStopwatch } from "./pla
 import { Queues } from "./queue.js";
 import { Retry } from "./retry.js";
 import { Scope, sleep } from "./scope.js";
+import { checkAuthorities, classifyTlsError } from "./tls.js";
 import { estimateUploadMs, makePlace, makeWindow } from "./window.js";
 
 /** @typedef {import("./queue.js").Ticket} Ticket */
@@ -65,12 +67,13 @@ export class Transport {
 
   /** @param {import("../raftd.js").ClientOptions} options @param {AbortSignal} closed Aborts when the client closes. */
   constructor(options, closed) {
-    this.#fetch = options.fetch;
+    this.#fetch = options.fetch === globalThis.fetch ? undefined : options.fetch;
     this.#headers = makeHeaders(options.headers, options.token, readEnvironment("RAFTD_TOKEN"));
     this.nodes = { urls: parseUrls(options.urls ?? readEnvironment("RAFTD_URLS") ?? DEFAULT_URLS), preferred: 0 };
     this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.closed = closed;
     this.monitor = new Monitor(this.nodes.urls, (url, signal) => this.#fetchHealth(url, signal));
+    if (!this.#fetch && this.nodes.urls.some((url) => url.startsWith("https:"))) checkAuthorities();
     trackConnections(this.nodes.urls);
   }
 
@@ -321,7 +324,12 @@ export class Transport {
   /** @param {string} url @param {string} target @param {RequestInit} init */
   async #send(url, target, init) {
     const send = this.#fetch ?? fetch;
-    return send(url + target, init);
+    if (!url.startsWith("https:")) return send(url + target, init);
+    try {
+      return await send(url + target, this.#fetch ? init : { ...init, ...makeHttp1Option() });
+    } catch (thrown) {
+      throw classifyTlsError(url, thrown, Boolean(this.#fetch)) ?? thrown;
+    }
   }
 }
 

@@ -1,7 +1,7 @@
 // Tests raftd-client/machine without a node. ../machines has the tests that it shares with Python.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { randomUUID } from "node:crypto";
+import { randomUUID, randomUUIDv7 } from "node:crypto";
 import { test } from "node:test";
 import { Machine, Refused } from "../../../api/javascript/machine.js";
 import { Store } from "../../../api/javascript/src/machine/store.js";
@@ -176,6 +176,13 @@ test("the sandbox warns once about a type that changes, and about runs that diff
     [() => new Date().toISOString(), /^run: two runs may differ.*$/],
     [(state) => [new Date(state.now), "new Date()", BigInt(2 ** 60)], /^$/],
     [() => Math.random(), /^run: two runs may differ.*$/],
+    [() => randomUUIDv7(), /^run: two runs may differ: with randomUUIDv7.*$/],
+    [() => performance.now(), /^run: two runs may differ: with performance.now.*$/],
+    [() => Temporal.Now.instant(), /^run: two runs may differ: with Temporal.Now.instant.*$/],
+    [() => Temporal.Now.plainDateISO("UTC"), /^run: two runs may differ: with Temporal.Now.plainDateISO.*$/],
+    [() => Temporal.Now.timeZoneId(), /^run: two runs may differ: with Temporal.Now.timeZoneId.*$/],
+    [(state) => Temporal.Instant.fromEpochMilliseconds(state.now).toZonedDateTimeISO("UTC"), /^$/],
+    [(state) => state.set("key", Temporal.PlainDate.from("2030-01-01")), /^run: a type changes.*Temporal.PlainDate.*$/],
   ];
   for (const [handler, expected] of cases) {
     const earlier = warnings.callCount();

@@ -18,6 +18,9 @@ await db.put("key", 1, { ifUnchanged: await db.entry("key") });
 for await (const names of (await db.mirror<string>("names/", { consistency: "stale" })).changes()) names.get("key")?.toUpperCase();
 for await (const { result } of db.watchQuery<string[]>({ op: "seats" }, { consistency: "stale" })) result.join();
 (await db.waitFor<string[]>({ op: "seats" }, { until: (seats) => seats.length, timeoutMs: 1000 })).result.join();
+await db[Symbol.asyncDispose]();
+await (await db.register("workers/1", 9000))[Symbol.asyncDispose]();
+(await db.mirror("app/"))[Symbol.dispose]();
 export const readRefusalCode = (error: declared.Rejected): string | undefined => error.refusal?.code;
 
 // A subclass and a mock may have fewer parameters.

@@ -6,7 +6,7 @@ import { describeLoss } from "./values.js";
 /** @typedef {ReturnType<import("./handlers.js").Handlers["dispatch"]>} Outcome */
 
 /** Calls that only a handler's text shows: imported functions cannot be replaced, and another `Date` would break comparisons with it. */
-const VARYING_CALL = /\bnew Date\(\)|\b(?:randomUUID|randomBytes|uuidv4|nanoid)(?=\()/;
+const VARYING_CALL = /\bnew Date\(\)|\b(?:randomUUID|randomUUIDv7|randomBytes|uuidv4|uuidv7|nanoid)(?=\()/;
 
 export class Warnings {
   /** @type {Set<string>} */
@@ -41,13 +41,16 @@ export class Warnings {
 }
 
 /**
- * Runs a command, and reports its calls of the global clock and random numbers.
+ * Runs a command, and reports its calls of the global clocks, time zone and random numbers.
  * @param {() => Outcome} run @param {(name: string) => void} onCall
  */
 function watchVaryingCalls(run, onCall) {
   const webCrypto = Object.getPrototypeOf(crypto);
+  const now = Reflect.get(globalThis, "Temporal")?.Now ?? {};
   const removers = [
     addSpy(Date, "Date.now", onCall),
+    ...Object.getOwnPropertyNames(now).map((member) => addSpy(now, `Temporal.Now.${member}`, onCall)),
+    addSpy(Object.getPrototypeOf(performance), "performance.now", onCall),
     addSpy(Math, "Math.random", onCall),
     addSpy(webCrypto, "crypto.randomUUID", onCall),
     addSpy(webCrypto, "crypto.getRandomValues", onCall),
@@ -64,7 +67,7 @@ function watchVaryingCalls(run, onCall) {
  * @param {any} owner @param {string} name @param {(name: string) => void} onCall
  */
 function addSpy(owner, name, onCall) {
-  const member = name.split(".")[1];
+  const member = name.slice(name.lastIndexOf(".") + 1);
   const original = owner?.[member];
   if (typeof original !== "function") return () => {};
   const spy = new Proxy(original, {

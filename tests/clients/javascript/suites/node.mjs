@@ -1,24 +1,15 @@
-// Processes, the environment and TLS.
+// Processes and the environment.
 import { execFile } from "node:child_process";
 import { getEventListeners, once } from "node:events";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { inspect, promisify } from "node:util";
-import { startRig } from "../rig.mjs";
+import { runProgram } from "../program.mjs";
 import { Conflict, Rejected, Unavailable, UnknownOutcome } from "../support.mjs";
 import { check, collect, equal, hold, mustNotRun, problem, rejects, repeat, TOKEN, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1, tokens: [`write ${TOKEN}`] };
-
-/** Runs a program with a client `db` in a new process, which must exit by itself and without a warning. Returns its output. */
-async function runProgram(urls, source, variables) {
-  const head = `import { Client, hold, repeat, waitFor } from "${new URL("../support.mjs", import.meta.url)}"; const db = new Client();`;
-  const options = { env: { ...process.env, RAFTD_URLS: urls.join(", "), RAFTD_TOKEN: TOKEN, ...variables }, timeout: 40_000 };
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", head + source], options);
-  equal(stderr, "");
-  return stdout.trim();
-}
 
 const PYTHON_HOLDER = `
 import raftd, sys
@@ -163,20 +154,20 @@ export const tests = {
     equal([headers.authorization, headers["x-trace"]], [`Bearer ${token}`, "7"]);
   },
 
-  async "a call fails at once if no certificate is valid"({ connect, urls: plain }) {
-    const rig = await startRig({ count: 1, tls: true });
-    try {
-      const { urls, ca } = rig.addresses;
-      const db = connect({ urls: [...urls, ...urls], timeoutMs: 600_000 });
-      const calls = [db.add("n"), db.watch("n").next(), db.mirror("")];
-      await repeat(calls.length, (i) => rejects(calls[i], Rejected, "bad_certificate"));
-      equal(await connect({ urls: [...urls, ...plain] }).add("n"), 1);
-      equal(await runProgram(urls, 'console.log(await db.add("n"))', { NODE_EXTRA_CA_CERTS: ca }), "1");
-      const withoutTls = connect({ urls: urls[0].replace("https", "http"), timeoutMs: 500 });
-      await waitFor(async () => (await rejects(withoutTls.get("n"), Unavailable)).detail.includes("must begin with https://"));
-    } finally {
-      await rig.close();
-    }
+  async "using closes a client, a registration, a mirror and a watch"({ urls }) {
+    const source = `
+      let ended;
+      {
+        await using registration = await db.register("k", 7, { ttlMs: 600_000 });
+        using mirror = await db.mirror("");
+        await using watch = db.watch("k");
+        await using client = new Client();
+        await Promise.all([watch.next(), client.register("other", 8, { ttlMs: 600_000 })]);
+        ended = { mirror, watch, client };
+      }
+      console.log(await db.get("k"), await db.get("other"), ended.mirror.connected, (await ended.watch.next()).done);
+      await ended.client.get("k").catch((error) => console.log(error.code));`;
+    equal(await runProgram(urls, source), "undefined undefined false true\nclosed");
   },
 
   async "neither the probes nor the last read of waitFor keep the process alive"({ urls, proxied }) {
