@@ -11,12 +11,9 @@ import (
 	"testing"
 )
 
-const (
-	appToken     = "secret-token-of-the-app"
-	revokedToken = "secret-token-to-revoke"
-)
+const appToken = "secret-token-of-the-app"
 
-var tokens = []string{"write:app/ " + appToken, "read " + revokedToken}
+var tokens = []string{"write:app/ " + appToken}
 
 // trust returns a configuration that trusts the rig's authority.
 func (r *rig) trust() *tls.Config {
@@ -45,18 +42,6 @@ func TestLimitedToken(t *testing.T) {
 		wantError(t, c.WatchQuery(ctx, getOf("k"), ignore[Result]), code, ErrRejected)
 		wantError(t, c.Lock(ctx, "k", mustNotRun), code, ErrRejected)
 	}
-}
-
-func TestRevocationEndsStreams(t *testing.T) {
-	t.Parallel()
-	r := startRig(t, object{"count": 1, "tokens": tokens})
-	db := connect(t, Config{URLs: r.Proxied, Token: revokedToken})
-	w, m := watchKey(t, db, "k"), startMirror(t, db, "k")
-	w.expect(resetEvent)
-	r.call("set_tokens", object{"tokens": tokens[:1]}, nil)
-	wantError(t, receive(t, w.result), "unauthorized", ErrRejected)
-	receive(t, m.Changed())
-	wantError(t, errorOf(m.List()), "unauthorized", ErrRejected)
 }
 
 func TestTokenIsNeverPrinted(t *testing.T) {

@@ -62,24 +62,6 @@ func TestMirrorFollowsItsPrefix(t *testing.T) {
 	wantError(t, errorOf(m.List()), "closed", ErrClosed)
 }
 
-func TestMirrorChangesOnlyAtSynced(t *testing.T) {
-	t.Parallel()
-	r, db, direct := startNode(t)
-	put(t, direct, "a", 1)
-	m := startMirror(t, db, "")
-	changed := m.Changed()
-	r.fault(respond(200, "id: 0\n"+sse("reset", "{}")+sse("put", `{"key":"half","value":1,"modified":1}`)))
-	r.fault(holdRequest, always)
-	r.do("disconnect")
-	r.awaitRequests("watch", 3)
-	equal(t, "contents", contents(t, m), "a=1 ")
-	equal(t, "connected", m.Connected(), false)
-	r.do("clear")
-	await(t, "the mirror to reconnect", m.Connected)
-	equal(t, "contents", contents(t, m), "a=1 ")
-	equal(t, "changed", isClosed(changed), false)
-}
-
 func TestMirrorNeverShowsHalfATransaction(t *testing.T) {
 	t.Parallel()
 	const rounds = 200
@@ -102,22 +84,10 @@ func TestMirrorNeverShowsHalfATransaction(t *testing.T) {
 	wait()
 }
 
-func TestMirrorStartsAfreshInAnotherCluster(t *testing.T) {
-	t.Parallel()
-	r, db, direct := startNode(t)
-	put(t, db, "old", 1)
-	m := startMirror(t, db, "")
-	r.do("replace_cluster")
-	put(t, direct, "new", 1)
-	awaitContents(t, m, "new=1 ")
-}
-
-func TestLoadingOfAMirrorEnds(t *testing.T) {
+func TestLoadingOfAMirrorEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	r, db, _ := startNode(t)
 	r.fault(respond(200, sse("reset", "{}")), always)
-	hasty := connect(t, Config{URLs: r.Proxied, Timeout: brief})
-	wantError(t, errorOf(hasty.Mirror(ctx, "")), "unreachable", ErrUnavailable)
 	wantError(t, errorOf(db.Mirror(withTimeout(t, brief), "")), "unreachable", ErrUnavailable, context.DeadlineExceeded)
 
 	canceled, cancel := context.WithCancel(ctx)

@@ -76,7 +76,7 @@ class LockLease(Lease):
         if held := not self.is_lost():
             self._held_until_release = True
         await self.close()
-        if held and self._transport.cluster is not self._cluster:
+        if (held or self._taken_away) and self._transport.cluster is not self._cluster:
             self._reason, self._held_until_release = REPLACED, False
         elif self._taken_away:
             self._reason, self._held_until_release = KEY_IS_GONE, False

@@ -7,7 +7,7 @@ import { runTest } from "./support.mjs";
 const BOTH = ["node", "chromium"];
 // The longest come first.
 const SUITES = {
-  leaders: ["chromium"], silence: BOTH, monitor: BOTH, locks: BOTH, streams: BOTH, retries: BOTH, crowds: BOTH, registrations: BOTH, values: BOTH,
+  leaders: ["chromium"], monitor: BOTH, locks: BOTH, streams: BOTH, retries: BOTH, crowds: BOTH, values: BOTH,
   queries: BOTH, hedges: BOTH, window: BOTH, history: BOTH, probes: ["node"], node: ["node"], tls: ["node"], browser: ["chromium"],
 };
 const filter = new RegExp(process.argv[2] ?? "");

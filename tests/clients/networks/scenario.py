@@ -79,7 +79,7 @@ class Scenario(LoggedTest):
 
     def write(self, command: object, node: int = 0) -> Any:
         """Sends a command without the client. Returns the body of the response."""
-        headers = {"Idempotency-Key": os.urandom(16).hex()}
+        headers = {**self.rig.nodes[node].headers, "Idempotency-Key": os.urandom(16).hex()}
         return wait_for(lambda: (response := self.rig.nodes[node].propose(command, headers=headers)).status == 200 and response.json(),
                         "the write succeeds")
 

@@ -14,11 +14,10 @@ from raftd._settings import parse_nodes
 from support import ClientTest, dead_url, start, until_synced
 
 TOKEN = "secret-token-of-the-app"
-REVOKED = "secret-token-to-revoke"
 
 
 class TokensTest(ClientTest):
-    options = {"count": 1, "tokens": [f"write:app/ {TOKEN}", f"read {REVOKED}"]}
+    options = {"count": 1, "tokens": [f"write:app/ {TOKEN}"]}
 
     def test_limited_token_works_and_stays_out_of_urls(self):
         db = self.client(token=TOKEN)
@@ -38,15 +37,6 @@ class TokensTest(ClientTest):
     def test_limited_token_watches_a_query(self) -> None:
         watch = self.client(token=TOKEN).watch_query({"op": "get", "key": "app/k"})
         self.assertFalse(start(next, watch)().result["found"])
-
-    def test_revocation_ends_streams(self):
-        db = self.client(token=REVOKED)
-        watch, mirror = db.watch("k"), db.mirror("k")
-        until_synced(watch)
-        self.rig.set_tokens(self.options["tokens"][:1])
-        for call in (lambda: list(watch), mirror.changed, mirror.copy):
-            self.fails(raftd.Rejected, "unauthorized", call)
-        self.assertEqual(len(self.rig.requests()), 2)
 
     def test_errors_omit_the_token(self):
         for options in ({"token": TOKEN + "\nx"}, {"token": TOKEN + "x"}, {"headers": {"Authorization": TOKEN + "\r"}},

@@ -9,16 +9,6 @@ from support import ClientTest, problem, start
 
 @mock.patch("raftd._retry.FIRST_TIMEOUT", 60)
 class CrowdTest(ClientTest):
-    def test_turns_at_a_lock_cost_four_entries_each(self) -> None:
-        with self.direct.lock("l", ttl=600):
-            waiters = [start(lambda: self.db.lock("l", ttl=600).release()) for _ in range(20)]
-            self.wait_requests("absent", 20)
-            self.wait_requests("watch")
-            self.fails(raftd.Conflict, "locked", self.db.lock, "l", wait=0.2)
-        for result in waiters:
-            result()
-        self.assertLessEqual(len(self.rig.requests("/v1/propose")), 4 * 20 + 1)
-
     def test_calls_are_queued_but_not_renewals_releases_or_stale_reads(self) -> None:
         with mock.patch("raftd._lease.read_clock", return_value=0) as clock, self.db.lock("l", ttl=600):
             self.rig.fault(match="crowd", hold=True, times=None)

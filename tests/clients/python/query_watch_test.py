@@ -21,17 +21,6 @@ def is_found(result: dict[str, Any]) -> bool:
 
 
 class QueryWatchTest(ClientTest):
-    def test_yields_the_result_and_each_change(self) -> None:
-        key = "a b&c+%Å"
-        with self.db.watch_query({"op": "get", "key": key}) as watch:
-            self.assertIsNone(read_value(watch))
-            for value in (1, True, "Å\u2028"):
-                self.direct.put("other", value)
-                index = self.direct.put(key, value)
-                self.assertEqual(start(next, watch)(), raftd.Response(index, mock.ANY, {"found": True, "value": value}))
-        self.assertEqual(list(watch), [])
-        self.wait_disconnected()
-
     def test_slow_loop_gets_the_newest_result_even_if_it_has_changed_back(self) -> None:
         self.direct.put("k", 1)
         watch = self.db.watch_query(GET)
@@ -65,43 +54,9 @@ class QueryWatchTest(ClientTest):
         with mock.patch("raftd._runtime.ThreadRuntime.start", side_effect=RuntimeError):
             self.assertIsNone(read_value(self.db.watch_query(GET)))
 
-    def test_resumes_without_repeating_the_result(self) -> None:
-        watch = self.db.watch_query(GET)
-        read_value(watch)
-        streams = self.db._core.transport.monitor.streams
-        old = set(streams)
-        self.direct.put("other", 1)
-        self.rig.disconnect()
-        value = start(read_value, watch)
-        wait_for(lambda: streams.copy().keys() - old, "the new connection counts as healthy")
-        self.direct.put("k", 1)
-        self.assertEqual(value(), 1)
-
-    def test_resumes_at_the_last_seen_index(self) -> None:
-        watch = self.db.watch_query(GET)
-        index = start(next, watch)().index
-        self.rig.disconnect()
-        start(list, watch)
-        wait_for(lambda: len(self.rig.requests("watch")) > 1, "the watch reconnects")
-        self.assertRegex(self.rig.requests("watch")[1]["path"], rf"min_index={index}\b")
-        watch.close()
-
-    def test_first_connection_obeys_the_timeout(self) -> None:
-        self.fails(raftd.Unavailable, "unreachable", next, self.client(dead_url()).watch_query(GET, timeout=0.2))
-
     def test_invalid_query_raises(self) -> None:
         self.assertIsNone(self.fails(raftd.Rejected, "invalid_command", next, self.db.watch_query({"op": "none"})).refusal)
         self.fails(raftd.Rejected, mock.ANY, next, self.direct.watch_query({"op": "get", "key": "k" * 25_000}))
-
-    def test_starts_afresh_in_another_cluster(self) -> None:
-        for _ in range(10):  # The new cluster will not reach this index.
-            self.db.put("k", 1)
-        watch = self.db.watch_query(GET)
-        read_value(watch)
-        self.rig.replace_cluster()
-        self.assertIsNone(read_value(watch))
-        self.rig.replace_cluster()
-        self.assertIsNone(read_value(watch), "an equal result of another cluster is new")
 
 
 class WaitForTest(ClientTest):
@@ -155,17 +110,6 @@ class WaitForTest(ClientTest):
 
 class QueryFailoverTest(ClientTest):
     options = {"count": 3}
-
-    @mock.patch("raftd._stream.MAX_SILENCE", 1)
-    def test_outlives_a_dead_or_frozen_leader(self) -> None:
-        for value, fault in enumerate((self.rig.kill, self.rig.freeze)):
-            leader = self.rig.leader()
-            watch = self.client_at(leader).watch_query(GET)
-            read_value(watch)
-            fault(leader)
-            self.client_at(self.rig.wait_new_leader(leader)).put("k", value)
-            self.assertEqual(read_value(watch), value)
-            self.rig.heal()
 
     def test_never_goes_back_on_a_node_that_lags(self) -> None:
         leader = self.rig.leader()

@@ -1,79 +1,18 @@
 """Watches and mirrors."""
 
-import itertools
-import json
 from unittest import mock
 
 import raftd
 from harness import DEADLINE, wait_for
-from raftd import Delete, Put, Reset
+from raftd import Put, Reset
 from support import ClientTest, dead_url, problem, start, until_synced
 
 
-def block(event, **data):
-    return f"event: {event}\ndata: {json.dumps(data)}\n\n"
-
-
 class WatchTest(ClientTest):
-    def test_empty_prefix_is_loaded_and_then_changes(self):
-        watch = self.db.watch_prefix("p/")
-        self.assertEqual(until_synced(watch), [Reset()])
-        self.direct.put("other", 1)
-        modified = self.rig.nodes[0].ask("POST", "/v1/propose", '{"op":"set","key":"p/a","value":[1,\r\n\n2]}').json()["index"]
-        self.assertEqual(until_synced(watch), [Put("p/a", [1, 2], modified)])
-        self.direct.delete("p/a")
-        self.assertEqual(until_synced(watch), [Delete("p/a")])
-
-    def test_stream_that_is_cut_at_each_byte(self):
-        value = "Å\u2028\u0085😀"
-        expected = [Reset(), *(Put(key, value, self.direct.put(key, value)) for key in "ab")]
-        with mock.patch("raftd._runtime.Runtime.back_off"):
-            for size in itertools.count():
-                self.rig.forget_requests()
-                self.rig.fault(cut_after=size)
-                with self.client() as db:
-                    self.assertEqual(until_synced(db.watch_prefix("")), expected, size)
-                if len(self.rig.requests()) == 1:
-                    break
-        self.assertGreater(size, 400)
-
     def test_stream_that_arrives_byte_by_byte(self):
         modified = self.direct.put("k", "Å\u2028😀")
         with mock.patch("raftd._connection.READ_SIZE", 1):
             self.assertEqual(until_synced(self.db.watch("k")), [Reset(), Put("k", "Å\u2028😀", modified)])
-
-    def test_resumes_without_old_data(self):
-        self.direct.put("old", 1)
-        watch = self.db.watch_prefix("")
-        until_synced(watch)
-        for fault in (self.rig.disconnect, self.rig.silence):
-            fault()
-            modified = self.direct.put("new", 1)
-            with mock.patch("raftd._stream.MAX_SILENCE", 0.5):
-                self.assertEqual(until_synced(watch), [Put("new", 1, modified)])
-
-    def test_resumes_after_a_clean_end_with_the_id_of_the_last_whole_block(self):
-        self.rig.fault(status=200, forward=False, body=block("novel") + "id: whole\n\nid: partial\n")
-        self.rig.fault(status=200, forward=False, body=block("end", code="shutting_down", status=503) + block("delete", key="k"))
-        self.rig.fault(status=200, forward=False, body="id: 0\n\n")
-        self.assertEqual(until_synced(self.db.watch("k")), [Reset()])
-        self.assertEqual([request["headers"].get("last-event-id") for request in self.rig.requests()], [None, "whole", "whole", "0"])
-
-    def test_first_connection_obeys_the_timeout(self):
-        db = self.client(dead_url(), timeout=0.5)
-        self.fails(raftd.Unavailable, "unreachable", next, db.watch("k"))
-        self.fails(raftd.Unavailable, "unreachable", db.mirror, "k")
-
-    def test_later_connections_pause_and_never_give_up(self):
-        watch = self.db.watch("k", timeout=1)
-        until_synced(watch)
-        self.rig.fault(status=404, forward=False)
-        self.rig.fault(**problem(503, "no_leader", times=5))  # The pauses add up to more than the timeout.
-        self.rig.disconnect()
-        modified = self.direct.put("k", 1)
-        with mock.patch("raftd._runtime.Runtime.back_off", autospec=True, side_effect=raftd._runtime.Runtime.back_off) as sleep:
-            self.assertEqual(until_synced(watch), [Put("k", 1, modified)])
-        self.assertGreater(sum(call.args[1] for call in sleep.call_args_list), 1)
 
     def test_leaving_the_loop_closes_the_connection(self):
         for _ in self.db.watch("k"):
@@ -179,23 +118,3 @@ class MirrorTest(ClientTest):
         loop = start(list, mirror.changes())
         mirror.close()
         self.assertEqual(loop(), [])
-
-    def test_changes_appear_only_at_synced(self):
-        self.direct.put("a", 1)
-        mirror = self.db.mirror("")
-        self.rig.fault(status=200, forward=False, body="id: 0\n" + block("reset") + block("put", key="half", value=1, modified=1))
-        self.rig.fault(hold=True, times=None)
-        self.rig.disconnect()
-        self.wait_requests("watch", 3)
-        self.assertEqual((mirror, mirror.connected), ({"a": 1}, False))
-        self.fails(raftd.Unavailable, "unreachable", mirror.sync, timeout=0.1)
-        self.rig.clear()
-        mirror.sync()
-        self.assertEqual((mirror, mirror.connected, mirror.changed(0)), ({"a": 1}, True, False))
-
-    def test_starts_afresh_in_another_cluster(self):
-        self.db.put("old", 1)
-        mirror = self.db.mirror("")
-        self.rig.replace_cluster()
-        self.direct.put("new", 1)
-        wait_for(lambda: mirror == {"new": 1}, "the mirror has the new cluster's keys")

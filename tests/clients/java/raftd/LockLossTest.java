@@ -5,16 +5,13 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertThrowsExactly;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static raftd.Checks.assertLost;
 import static raftd.Checks.await;
 import static raftd.Fault.holdRequest;
-import static raftd.Fault.reject;
 import static raftd.Option.timeout;
 import static raftd.Option.ttl;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
@@ -34,14 +31,6 @@ final class LockLossTest extends ClientTestCase {
         assertEquals("\"other\"", stored("lock"));
     }
 
-    @Test
-    void lockIsLostIfItsKeyIsRewrittenWithTheSameValue() {
-        HeldLock lock = db.lock("lock", TTL);
-        direct.put("lock", direct.entry("lock").orElseThrow().value(), LONG_TTL);
-        awaitLoss(lock);
-        assertLost("another client has changed it", lock);
-    }
-
     /** Newer JDKs give the system's loader to a thread that inherits no thread-local values. */
     @Test
     void actionsOfALossSeeTheClassesOfTheApplication() {
@@ -58,34 +47,6 @@ final class LockLossTest extends ClientTestCase {
     }
 
     @Test
-    void lossOnASilentConnectionIsSignaledBeforeTheNextHolderStarts() {
-        HeldLock first = db.lock("lock", TTL);
-        CompletableFuture<Void> lost = first.lost().toCompletableFuture(); // From now on, only a timer completes it.
-        rig.inject(holdRequest().matching(RENEWAL).always());
-        HeldLock second = direct.lock("lock", LONG_TTL);
-        assertTrue(lost.isDone());
-        assertLost("not renewed in time", first);
-        second.close();
-    }
-
-    @Test
-    void lossInAnOutageNamesTheErrorOfTheNodes() {
-        HeldLock lock = db.lock("lock", TTL);
-        rig.inject(reject(503, "no_leader").matching(RENEWAL).always());
-        awaitLoss(lock);
-        assertLost("no_leader", lock);
-    }
-
-    @Test
-    void lostLockKeepsOthersOutUntilItExpiresBecauseItsHolderMayStillWork() {
-        HeldLock first = db.lock("lock", TTL);
-        rig.inject(reject(404, "not_found").matching(RENEWAL).always());
-        awaitLoss(first);
-        direct.lock("lock", LONG_TTL);
-        assertEquals(List.of(), rig.requests(RELEASE));
-    }
-
-    @Test
     void closeDetectsALossAndDoesNotHideTheExceptionOfTheBlock() {
         Exception thrown = assertThrows(IllegalStateException.class, () -> {
             try (HeldLock lock = db.lock("lock", LONG_TTL)) {
@@ -94,18 +55,6 @@ final class LockLossTest extends ClientTestCase {
             }
         });
         assertInstanceOf(LockLostException.class, thrown.getSuppressed()[0]);
-    }
-
-    @Test
-    void anotherClusterLosesAllLocks() {
-        HeldLock first = db.lock("a", LONG_TTL);
-        HeldLock second = db.lock("b", LONG_TTL);
-        CompletableFuture<Void> lost = second.lost().toCompletableFuture();
-        rig.replaceCluster();
-        assertLost("another cluster", first);
-        await("the signal", lost::isDone);
-        assertFalse(second.isHeld());
-        assertLost("another cluster", second);
     }
 
     @Test

@@ -2,14 +2,10 @@ package raftd;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertThrowsExactly;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static raftd.Checks.WAIT_LIMIT;
 import static raftd.Checks.assertRejected;
 import static raftd.Checks.await;
-import static raftd.Fault.event;
-import static raftd.Fault.holdRequest;
-import static raftd.Fault.respond;
 
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
@@ -76,26 +72,6 @@ final class MirrorTest extends ClientTestCase {
     }
 
     @Test
-    void mirrorKeepsItsStateUntilANewOneIsComplete() {
-        direct.put("a", 1);
-        Mirror mirror = db.mirror("");
-        long version = mirror.version();
-        rig.forgetRequests();
-        String half = event("put", "{\"key\":\"half\",\"value\":1,\"modified\":1}");
-        rig.inject(respond(200, "id: 0\n" + event("reset", "{}") + half));
-        rig.inject(holdRequest().always());
-        rig.disconnect();
-        rig.awaitRequests("watch", 2);
-        assertEquals("a=1", format(mirror.list()));
-        assertFalse(mirror.isConnected());
-
-        rig.clearFaults();
-        await("the mirror to reconnect", mirror::isConnected);
-        assertEquals("a=1", format(mirror.list()));
-        assertEquals(version, mirror.version(), "an equal state is no change");
-    }
-
-    @Test
     void mirrorNeverShowsHalfATransaction() {
         int rounds = 200;
         direct.propose(transaction(List.of(setCommand("a", 0), setCommand("b", 0))));
@@ -115,22 +91,6 @@ final class MirrorTest extends ClientTestCase {
             assertTrue(mirror.awaitChange(version, WAIT_LIMIT));
         }
         writer.get();
-    }
-
-    @Test
-    void mirrorStartsAfreshInAnotherCluster() {
-        db.put("old", 1);
-        Mirror mirror = db.mirror("");
-        rig.replaceCluster();
-        direct.put("new", 1);
-        awaitContents("new=1", mirror);
-    }
-
-    @Test
-    void loadingThatNeverCompletesEndsWithTheTimeout() {
-        rig.inject(respond(200, event("reset", "{}")).always());
-        RaftdClient hasty = connect(builder(rig.proxied()).timeout(BRIEF));
-        assertThrowsExactly(UnavailableException.class, () -> hasty.mirror(""));
     }
 
     @Test

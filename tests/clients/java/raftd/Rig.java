@@ -109,20 +109,12 @@ final class Rig implements AutoCloseable {
         call("freeze", Map.of("node", node));
     }
 
-    void cutOff(int node) {
-        call("cut_off", Map.of("node", node));
-    }
-
     void heal() {
         call("heal");
     }
 
     void replaceCluster() {
         call("replace_cluster");
-    }
-
-    void setTokens(List<String> lines) {
-        call("set_tokens", Map.of("tokens", lines));
     }
 
     void inject(Fault fault) {

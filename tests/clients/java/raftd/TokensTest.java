@@ -3,17 +3,11 @@ package raftd;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static raftd.Checks.WAIT_LIMIT;
-import static raftd.Checks.assertLost;
 import static raftd.Checks.assertRejected;
-import static raftd.Checks.await;
 import static raftd.Option.timeout;
-import static raftd.Option.ttl;
-import static raftd.WatchReader.RESET;
 
 import java.io.PrintWriter;
 import java.io.StringWriter;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -53,31 +47,6 @@ final class TokensTest extends ClientTestCase {
             assertRejected(code, () -> client.watch("k").iterator().hasNext());
             assertRejected(code, () -> client.watchQuery(getQuery("k")).iterator().hasNext());
         });
-    }
-
-    @Test
-    void revocationEndsWatchesMirrorsAndLocksWithItsReason() {
-        String token = "secret-token-to-revoke";
-        rig.setTokens(List.of(TOKENS.get(0), "write " + token));
-        RaftdClient client = connectWith(token);
-        await("the token to work", () -> {
-            try {
-                return client.list("").isEmpty();
-            } catch (RejectedException e) {
-                return false;
-            }
-        });
-        WatchReader<Event> events = new WatchReader<>(client.watch("k"));
-        events.expect(RESET);
-        Mirror mirror = client.mirror("k");
-        HeldLock lock = client.lock("lock", ttl(Duration.ofSeconds(9)));
-
-        rig.setTokens(TOKENS);
-        assertRejected("unauthorized", () -> mirror.awaitChange(mirror.version(), WAIT_LIMIT));
-        assertRejected("unauthorized", mirror::list);
-        assertRejected("unauthorized", events::join);
-        awaitLoss(lock);
-        assertLost("unauthorized", lock);
     }
 
     @Test

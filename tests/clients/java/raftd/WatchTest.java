@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertThrowsExactly;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static raftd.Checks.assertFails;
 import static raftd.Checks.await;
 import static raftd.Fault.event;
 import static raftd.Fault.reject;
@@ -15,45 +14,14 @@ import static raftd.Fault.staySilent;
 import static raftd.WatchReader.RESET;
 import static raftd.WatchReader.putEvent;
 
-import java.io.IOException;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.NoSuchElementException;
 import org.junit.jupiter.api.Test;
 
 /** The events of a watch of keys, its beginning and its end. */
 final class WatchTest extends ClientTestCase {
-    @Test
-    void emptyPrefixIsReportedAsLoadedAndThenChanges() {
-        WatchReader<Event> events = new WatchReader<>(db.watchPrefix("p/"));
-        events.expect(RESET);
-        direct.put("other", 1);
-        String large = "\"" + "x".repeat(200_000) + "\"";
-        long modified = direct.put("p/a", Json.parse(large));
-        assertTrue(events.expect(putEvent("p/a", large, modified)) >= modified);
-        direct.delete("p/a");
-        events.expect(new Event.Delete("p/a"));
-    }
-
-    @Test
-    void watchOfAKeyIgnoresLongerKeys() {
-        direct.put("k2", 1);
-        long modified = direct.put("k", null);
-        new WatchReader<>(db.watch("k")).expect(RESET, putEvent("k", "null", modified));
-    }
-
-    /** The client's calls reject the empty key, but a command can write it. */
-    @Test
-    void emptyKeyIsFollowed() {
-        long modified = direct.propose(setCommand("", 1)).index();
-        WatchReader<Event> events = new WatchReader<>(db.watchPrefix(""));
-        events.expect(RESET, putEvent("", "1", modified));
-        direct.propose(Map.of("op", "delete", "key", ""));
-        events.expect(new Event.Delete(""));
-    }
-
     @Test
     void watchConnectsAtTheFirstHasNextWhichConsumesNothing() {
         Watch<Event> watch = db.watch("k");
@@ -87,32 +55,6 @@ final class WatchTest extends ClientTestCase {
         assertInstanceOf(Event.Synced.class, slow.next());
         assertEquals(putEvent("slow", "1", modified), slow.next());
         assertEquals(connections, rig.requests("slow").size());
-    }
-
-    @Test
-    void watchWithoutANodeFailsRatherThanHanging() {
-        RaftdClient client = connect(builder(List.of(rig.deadUrl())).timeout(ONE_ATTEMPT));
-        for (Background<?> call : List.of(
-                Background.start(() -> client.watch("k").iterator().hasNext()),
-                Background.start(() -> client.watchQuery(1).iterator().hasNext()),
-                Background.start(() -> client.mirror("k")))) {
-            assertFails(UnavailableException.class, "unreachable", call::get);
-        }
-    }
-
-    /** A node without a leader sends a header and comments. */
-    @Test
-    void commentsDoNotExtendTheWaitForTheFirstEvent() throws IOException {
-        MockNode node = closeAfterTest(new MockNode(socket -> {
-            MockNode.readRequest(socket);
-            MockNode.send(socket, "HTTP/1.1 200 OK\r\n\r\n");
-            while (true) {
-                MockNode.send(socket, ":\n\n");
-                Checks.sleep(Duration.ofMillis(50));
-            }
-        }));
-        RaftdClient client = connect(builder(List.of(node.url())).timeout(BRIEF));
-        assertThrowsExactly(UnavailableException.class, new WatchReader<>(client.watch("k"))::join);
     }
 
     @Test

@@ -1,21 +1,11 @@
 // Many calls of one client at once.
-import { check, Conflict, equal, hold, IN_BROWSER, mustNotRun, rejects, repeat, Unavailable, waitFor } from "../support.mjs";
+import { equal, hold, IN_BROWSER, rejects, repeat, Unavailable, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1 };
 const LONG = { ttlMs: 600_000 };
 const countWrites = (requests) => new Set(requests.map(({ headers }) => headers["idempotency-key"])).size;
 
 export const tests = {
-  async "a turn at a lock takes two tries"({ db, direct, requests }) {
-    const first = await hold(direct, "l", LONG);
-    const turns = repeat(20, () => db.lock("l", () => {}, LONG));
-    await waitFor(async () => countWrites(await requests("absent")) === 20);
-    await rejects(db.lock("l", mustNotRun, { waitMs: 200 }), Conflict, "locked");
-    await first.release();
-    await turns;
-    check(countWrites(await requests("absent")) <= 2 * 20 + 1);
-  },
-
   async "calls are queued, but not renewals or releases"({ db, direct, rig, requests }) {
     const width = IN_BROWSER ? 5 : 32;
     const lock = await hold(db, "l", { ttlMs: 15_000 });

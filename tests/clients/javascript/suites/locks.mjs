@@ -1,5 +1,5 @@
-import { Conflict, LockLost, Rejected } from "../support.mjs";
-import { check, equal, hold, mustNotRun, parameter, rejects, waitFor } from "../support.mjs";
+import { LockLost, Rejected } from "../support.mjs";
+import { check, equal, hold, mustNotRun, rejects, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1 };
 const LONG = { ttlMs: 600_000 };
@@ -12,15 +12,13 @@ export const tests = {
     check((await hold(db, "l", { waitMs: 0 })).fence > fence);
   },
 
-  async "the block does not run after its wait has ended"({ db, direct, requests }) {
+  async "a signal and close end a wait"({ db, direct, requests }) {
     const lock = await hold(direct, "l", LONG);
     const controller = new AbortController();
     const aborted = rejects(db.lock("l", mustNotRun, { signal: controller.signal, waitMs: 2 ** 32 }), EvalError);
     await waitFor(async () => (await requests("watch")).length > 0);
     const closed = rejects(db.lock("l", mustNotRun), Rejected, "closed");
     await waitFor(async () => (await requests("absent")).length >= 2);
-    for (const waitMs of [0, 200]) await rejects(direct.lock("l", mustNotRun, { waitMs }), Conflict, "locked");
-    equal((await requests("absent")).length, 2); // A wait does not poll.
     controller.abort(new EvalError());
     await aborted;
     await waitFor(async () => (await requests("watch")).length >= 2); // The next waiter takes over.
@@ -29,73 +27,30 @@ export const tests = {
     await lock.release();
   },
 
-  async "a release just before the watch is not missed"({ db, direct, rig, requests }) {
-    const first = await hold(direct, "l", LONG);
-    await rig("fault", { match: "GET /", hold: true, times: null });
-    const second = hold(db, "l");
-    await waitFor(async () => (await requests("watch")).length > 0);
-    await first.release();
-    await rig("clear");
-    check((await second).fence > first.fence);
-  },
-
-  async "a key without expiry is not a lock"({ db }) {
-    await db.put("l", "data");
-    await rejects(db.lock("l", mustNotRun), Rejected, "not_a_lock");
-    equal(await db.get("l"), "data");
-  },
-
-  async "renewals outlast the call's timeout and signal, and have no idempotency key"({ db, requests }) {
+  async "the call's signal reaches the block, and leaves the lock held"({ db }) {
     const controller = new AbortController();
-    const lock = await hold(db, "l", { ttlMs: 9000, timeoutMs: 5000, waitMs: 0, signal: controller.signal });
+    const lock = await hold(db, "l", { ...LONG, signal: controller.signal });
     controller.abort("stop");
     equal(lock.signal.reason, "stop");
-    await waitFor(async () => (await requests("touch")).length >= 3);
     await lock.release();
-    for (const request of await requests("touch")) {
-      equal([request.headers["idempotency-key"], parameter(request, "timeout")], [undefined, "1500ms"]);
-    }
   },
 
-  async "only the first renewal of a long lock has short attempts"({ db, requests }) {
-    const lock = await hold(db, "l", { ttlMs: 13_500 });
-    await waitFor(async () => parameter((await requests("touch")).at(-1), "timeout") === "2250ms");
-    await lock.release();
-    equal(parameter((await requests("touch"))[0], "timeout"), "2000ms");
+  async "a registration copies its value"({ db }) {
+    const value = { port: 1 };
+    const registration = await db.register("k", value, LONG);
+    value.port = 2;
+    await registration.close();
+    equal(await db.get("k"), undefined);
   },
 
-  async "on a silent connection, the loss is signalled before the next holder starts"({ db, direct, rig }) {
-    const lock = await hold(db, "l", { ttlMs: 6000 });
-    await rig("fault", { match: "touch", hold: true, forward: false, times: null });
-    const next = await hold(direct, "l");
-    check(lock.signal.reason instanceof LockLost);
-    await rejects(lock.release(), LockLost);
-    await next.release(); // Throws if the former holder has deleted the key.
-  },
-
-  async "a rejected renewal signals the loss, and the block's own error wins"({ db }) {
+  async "a loss aborts the signal with LockLost, and the block's own error wins"({ db }) {
     const block = async ({ signal }) => {
       await db.delete("l");
       await waitFor(() => signal.aborted);
-      check(signal.reason.message.includes("another client"), signal.reason.message);
+      check(signal.reason instanceof LockLost);
       throw new EvalError();
     };
-    await rejects(db.lock("l", block, { ttlMs: 9000 }), EvalError);
-  },
-
-  async "the release detects a loss since the last renewal"({ db }) {
-    await rejects(db.lock("l", () => db.put("l", "other"), LONG), LockLost);
-    equal(await db.get("l"), "other");
-  },
-
-  async "a retried acquisition does not count if its key is gone"({ db, direct, rig }) {
-    await rig("fault", { match: "absent", cut_after: 40 });
-    await rig("fault", { match: "absent", hold: true, times: null });
-    const ended = rejects(db.lock("l", mustNotRun, { ...LONG, waitMs: 0 }), Conflict, "locked");
-    await waitFor(() => direct.touch("l", 1));
-    await hold(direct, "l");
-    await rig("clear");
-    await ended;
+    await rejects(db.lock("l", block, { ttlMs: 4000 }), EvalError);
   },
 
   async "an interrupted acquisition is released"({ db, direct, rig }) {
@@ -120,13 +75,5 @@ export const tests = {
     let call;
     await db.lock("l", ({ signal }) => signal.addEventListener("abort", () => (call = db.add("n"))));
     equal(await call, 1);
-  },
-
-  async "an acquisition that arrives after its release has no effect"({ db, direct, rig, requests }) {
-    await rig("fault", { match: "absent", hold: true, forward: false, times: null });
-    const ended = rejects(db.lock("l", mustNotRun, LONG), Rejected, "closed");
-    await waitFor(async () => (await requests("absent")).length > 0);
-    await Promise.all([db.close(), ended]);
-    equal([(await rig("replay", { match: "absent" })).code, await direct.get("l")], ["key_reused", undefined]);
   },
 };

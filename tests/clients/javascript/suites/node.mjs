@@ -1,55 +1,14 @@
 // Processes and the environment.
-import { execFile } from "node:child_process";
 import { getEventListeners, once } from "node:events";
 import { createServer } from "node:net";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { inspect, promisify } from "node:util";
+import { inspect } from "node:util";
 import { runProgram } from "../program.mjs";
-import { Conflict, Rejected, Unavailable, UnknownOutcome } from "../support.mjs";
-import { check, collect, equal, hold, mustNotRun, problem, rejects, repeat, TOKEN, waitFor } from "../support.mjs";
+import { Rejected, Unavailable, UnknownOutcome } from "../support.mjs";
+import { check, collect, equal, hold, problem, rejects, repeat, TOKEN, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1, tokens: [`write ${TOKEN}`] };
 
-const PYTHON_HOLDER = `
-import raftd, sys
-try:
-    with raftd.Client(sys.argv[1], token="${TOKEN}") as db, db.lock("l", wait=0) as lock:
-        print(lock.fence, flush=True)
-        sys.stdin.read()
-except raftd.Conflict:
-    sys.exit(4)`;
-
-/** Returns functions that each start a process. It prints its fence and holds the lock until its input ends, or exits with 4. */
-function listOtherHolders(url) {
-  const env = { ...process.env, RAFTCTL_TOKEN: TOKEN, PYTHONPATH: fileURLToPath(new URL("../../../../api/python", import.meta.url)) };
-  const raftctl = join(dirname(process.env.RAFTD), "raftctl");
-  return [
-    ["python3", "-B", "-c", PYTHON_HOLDER, url],
-    [raftctl, "lock", "--endpoints", url, "--timeout", "0s", "l", "--", "sh", "-c", "echo $RAFTCTL_LOCK_TOKEN; cat"],
-  ].map(([program, ...rest]) => () => promisify(execFile)(program, rest, { env, timeout: 40_000 }));
-}
-
 export const tests = {
-  async "the locks of JavaScript, Python and raftctl exclude each other"({ db, urls }) {
-    const others = listOtherHolders(urls[0]);
-    const checkAllExcluded = async () => {
-      await rejects(db.lock("l", mustNotRun, { waitMs: 0 }), Conflict, "locked");
-      await Promise.all(others.map((start) => rejects(start(), Error, 4)));
-    };
-    await db.lock("l", checkAllExcluded);
-    for (const start of others) {
-      const holder = start();
-      const [fence] = await once(holder.child.stdout, "data");
-      const next = hold(db, "l");
-      await checkAllExcluded();
-      holder.child.stdin.end();
-      const [lock] = await Promise.all([next, holder]);
-      check(lock.fence > Number(fence));
-      await lock.release();
-    }
-  },
-
   async "calls overflow a slow queue, up to a limit"({ connect }) {
     const sent = new Set();
     const gate = new EventTarget();

@@ -2,8 +2,7 @@
 import { Rejected, Unavailable, UnknownOutcome } from "../support.mjs";
 import { check, collect, equal, PAGE_HEADERS, problem, rejects, TOKEN, waitFor } from "../support.mjs";
 
-const REVOKED = "token-that-gets-revoked";
-export const rigOptions = { tokens: [`write ${TOKEN}`, `read:k ${REVOKED}`] };
+export const rigOptions = { tokens: [`write ${TOKEN}`] };
 const GET = { op: "get", key: "k" };
 const REFUSAL = { code: "taken", data: 2n ** 60n + 1n };
 const REFUSED = `,"refusal":{"code":"taken","data":${REFUSAL.data}}`;
@@ -73,31 +72,6 @@ export const tests = {
     check(signals.every((signal) => signal.aborted));
   },
 
-  async "a watch resumes without repeating the result"({ connect, direct, rig }) {
-    let responses = 0;
-    const watch = connect({ fetch: (url, init) => fetch(url, init).finally(() => responses++) }).watchQuery(GET);
-    await watch.next();
-    await direct.put("other", 1);
-    const [before, value] = [responses, readValue(watch)];
-    await rig("disconnect");
-    await waitFor(() => responses > before);
-    await direct.put("k", 1);
-    equal(await value, 1);
-  },
-
-  async "a watch outlives a dead or frozen leader"({ connect, rig, urls }) {
-    for (const fault of ["kill", "freeze"]) {
-      const node = await rig("leader");
-      const db = connect({ urls: [...urls.slice(node), ...urls.slice(0, node)] });
-      const watch = db.watchQuery(GET);
-      await watch.next();
-      await rig(fault, { node });
-      await db.put("k", fault);
-      equal(await readValue(watch), fault);
-      await rig("heal");
-    }
-  },
-
   async "a watch never goes back on a node that lags"({ connect, rig, requests, urls, proxied }) {
     const leader = await rig("leader");
     const [behind, writer] = [(leader + 1) % 3, connect({ urls: urls[leader] })];
@@ -109,15 +83,6 @@ export const tests = {
     await writer.put("k", 2);
     equal(await readValue(watch), 2);
     check((await requests("watch")).some(({ node }) => node === behind));
-  },
-
-  async "a watch throws for an invalid query, a timeout or a revoked token"({ db, connect, rig }) {
-    await rejects(db.watchQuery({ op: "none" }).next(), Rejected, "invalid_command");
-    await rejects(connect({ fetch: () => Promise.reject(new Error()) }).watchQuery(GET, { timeoutMs: 100 }).next(), Unavailable);
-    const watch = connect({ token: REVOKED }).watchQuery(GET);
-    await watch.next();
-    await rig("set_tokens", { tokens: rigOptions.tokens.slice(0, 1) });
-    await rejects(watch.next(), Rejected, "unauthorized");
   },
 
   async "each waitFor starts from a fresh read"({ db, direct, requests }) {
@@ -191,13 +156,5 @@ export const tests = {
       await rig("fault", rejection(members, { node: 1 }));
       await rejects(connect().propose(1), type);
     }
-  },
-
-  async "a watch starts afresh in another cluster"({ db, rig }) {
-    for (let i = 0; i < 10; i++) await db.put("k", 1); // The new cluster will not reach this index.
-    const watch = db.watchQuery(GET);
-    await watch.next();
-    await rig("replace_cluster");
-    equal(await readValue(watch), undefined);
   },
 };

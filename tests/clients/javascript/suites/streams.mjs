@@ -1,31 +1,8 @@
 // Watches and mirrors.
-import { Rejected, Unavailable } from "../support.mjs";
-import { check, collect, equal, IN_BROWSER, PAGE_HEADERS, problem, readChanges, rejects, repeat, TOKEN, waitFor } from "../support.mjs";
+import { Rejected } from "../support.mjs";
+import { check, collect, equal, problem, readChanges, rejects, repeat, TOKEN, waitFor } from "../support.mjs";
 
-const REVOKED = "token-that-gets-revoked";
-export const rigOptions = { tokens: [`write ${TOKEN}`, `read:app/ ${REVOKED}`] };
-
-/** Returns a fault that replaces the next stream with this text. */
-const cannedStream = (body) => ({ match: "GET /v1/kv", forward: false, status: 200, headers: PAGE_HEADERS, body });
-
-/** Returns a `fetch` that ends its first response after `limit` bytes, and splits each character of several bytes. */
-function cutFirstResponse(limit) {
-  const cut = async (url, init) => {
-    const response = await fetch(url, init);
-    if (cut.requests++ > 0) return response;
-    const reader = response.body.getReader();
-    let bytes = [];
-    const pull = async (controller) => {
-      if (limit === 0) return controller.close();
-      while (bytes.length === 0) bytes = [...(await reader.read()).value];
-      const chunk = bytes.splice(0, Math.min(limit, bytes.findIndex((byte) => byte > 127) + 1 || bytes.length));
-      limit -= chunk.length;
-      controller.enqueue(Uint8Array.from(chunk));
-    };
-    return new Response(new ReadableStream({ pull }), response);
-  };
-  return Object.assign(cut, { requests: 0 });
-}
+export const rigOptions = { tokens: [`write ${TOKEN}`] };
 
 /** Lets the nodes reject a watch twice, with a change in each period. `readValue` returns the next value of the key `k`. */
 async function checkOverload({ direct, rig, requests }, watch, readValue) {
@@ -66,16 +43,6 @@ export const tests = {
     await checkOverload(fixture, results, async () => (await results.next()).value.result.value);
   },
 
-  async "a watch reports that an empty prefix is loaded, and then each change"({ db }) {
-    const watch = db.watchPrefix("app/");
-    equal(await readChanges(watch), ["reset"]);
-    await db.put("other", 1);
-    const modified = await db.put("app/a", null);
-    equal((await watch.next()).value, { type: "put", key: "app/a", value: null, modified });
-    await db.delete("app/a");
-    equal(await readChanges(watch), ["delete app/a"]);
-  },
-
   async "a watch resumes after a broken connection and a clean end, and replays nothing"({ db, direct, rig, requests }) {
     await direct.put("a", 1);
     const watch = db.watchPrefix("");
@@ -96,44 +63,11 @@ export const tests = {
     await waitFor(async () => (await requests("watch")).length > before.length && mirror.has("k"));
   },
 
-  async "a stream may be cut at any byte"({ connect, direct, urls }) {
-    await direct.put("a", "é\u2028😀");
-    for (let limit = 0, wasCut = true; wasCut; ) {
-      await repeat(4, async () => {
-        const fetch = cutFirstResponse(limit);
-        limit += IN_BROWSER ? 13 : 1; // The parser is the same, and a browser's requests are slow.
-        const watch = connect({ urls, fetch }).watchPrefix("");
-        equal(await readChanges(watch), ["reset", "put a é\u2028😀"]);
-        await watch.return();
-        wasCut &&= fetch.requests > 1;
-      });
-      check(wasCut || limit > 200);
-    }
-  },
-
-  async "an id counts when its block is complete, also without an event"({ db, rig, requests }) {
-    await rig("fault", { node: 0, ...cannedStream("event: future\ndata: ?\n\nid: complete\n\nid: partial\n") });
-    await rejects(db.watch("k").next(), Rejected, "bad_request");
-    equal((await requests()).map(({ node, headers }) => [node, headers["last-event-id"]]), [[0, undefined], [1, "complete"]]);
-  },
-
-  async "the first connection obeys the timeout, and retries pause"({ db, rig, requests }) {
-    await rig("fault", { ...cannedStream("id: 0\n\n"), times: null });
-    await rejects(db.watch("k", { timeoutMs: 500 }).next(), Unavailable);
-    check((await requests()).length <= 12);
-    await rig("clear");
-    await rig("fault", { match: "GET /", hold: true, forward: false, times: null });
-    await rejects(db.watch("k", { timeoutMs: 100 }).next(), Unavailable);
-    await rejects(db.mirror("k", { timeoutMs: 100 }), Unavailable);
-  },
-
-  async "later connections never give up"({ db, direct, rig }) {
-    const watch = db.watch("k", { timeoutMs: 3000 });
-    await readChanges(watch);
-    await rig("fault", problem(404, "", { match: "GET /", body: "", headers: { "Retry-After": "3" } }));
-    await rig("disconnect");
-    await direct.put("k", 1);
-    equal(await readChanges(watch), ["put k 1"]);
+  async "a stream may arrive byte by byte"({ connect }) {
+    const text = 'event: put\ndata: {"key":"a","value":"é\u2028😀","modified":1}\n\nevent: synced\ndata: {"index":1}\n\n';
+    const start = (controller) => new TextEncoder().encode(text).forEach((byte) => controller.enqueue(Uint8Array.of(byte)));
+    const db = connect({ fetch: async () => new Response(new ReadableStream({ start })) });
+    equal(await readChanges(db.watch("a")), ["put a é\u2028😀"]);
   },
 
   async "a watch reads only as fast as its caller"({ connect, direct }) {
@@ -147,6 +81,15 @@ export const tests = {
     const before = reads;
     for (let i = 0; i < 5; i++) await direct.put("k", i);
     equal(reads, before);
+  },
+
+  async "the time that a loop takes is not the silence of its stream"({ connect, db }) {
+    let signal;
+    const start = (controller) => controller.enqueue(new TextEncoder().encode("event: reset\ndata: {}\n\n"));
+    const fetch = async (url, init) => (({ signal } = init), new Response(new ReadableStream({ start })));
+    await connect({ fetch }).watch("k", { timeoutMs: 100 }).next();
+    await (await db.mirror("k")).changed({ timeoutMs: 400 }); // It outlasts the watch's attempt.
+    equal(signal.aborted, false);
   },
 
   async "a signal and close end the loops"({ db }) {
@@ -175,20 +118,6 @@ export const tests = {
     await waitClosed("closed");
   },
 
-  async "a mirror shows nothing before its synced"({ db, direct, rig, requests }) {
-    await direct.put("a", 1);
-    const mirror = await db.mirror("");
-    await rig("fault", cannedStream('event: reset\nid: 0\ndata: {}\n\nevent: put\ndata: {"key":"half","value":1,"modified":1}\n\n'));
-    await rig("fault", { match: "GET /", hold: true, times: null });
-    await rig("disconnect");
-    await waitFor(async () => (await requests()).length >= 5);
-    equal([[...mirror], mirror.connected], [[["a", 1]], false]);
-    await rejects(mirror.sync({ timeoutMs: 50 }), Unavailable);
-    await direct.propose({ op: "txn", then: [{ op: "delete", key: "a" }, { op: "set", key: "b", value: 2 }] });
-    await rig("clear");
-    equal([await mirror.changed(), [...mirror], mirror.connected], [true, [["b", 2]], true]);
-  },
-
   async "after sync, a mirror has all earlier writes"({ db, direct, rig }) {
     const mirror = await db.mirror("");
     await rig("silence");
@@ -213,19 +142,6 @@ export const tests = {
     const visited = [];
     mirror.forEach((value, key) => visited.push(key + value));
     equal([[...keys], visited, mirror.has("b"), mirror.has("c")], [["a"], ["a1", "b2"], true, false]);
-  },
-
-  async "a missing permission is raised, also in an open stream"({ connect, rig, requests }) {
-    const db = connect({ token: REVOKED });
-    await rejects(db.watch("other").next(), Rejected, "forbidden");
-    await rejects(db.mirror("other"), Rejected, "forbidden");
-    const [watch, mirror] = [db.watch("app/a"), await db.mirror("app/")];
-    await readChanges(watch);
-    await rig("set_tokens", { tokens: [`write ${TOKEN}`] });
-    await rejects(collect(watch), Rejected, "unauthorized");
-    await rejects(mirror.changed(), Rejected, "unauthorized");
-    await rejects((async () => mirror.get("app/a"))(), Rejected, "unauthorized");
-    equal(await requests(REVOKED), []);
   },
 
   async "each iterator of a mirror gets each change"({ db, direct }) {

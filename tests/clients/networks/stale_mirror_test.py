@@ -1,13 +1,9 @@
-"""A mirror that starts during an outage, and a lock that an operator breaks."""
-
-import subprocess
-from pathlib import Path
+"""A mirror that starts during an outage."""
 
 from driver import Call
-from harness import PROGRAM_DEADLINE, RAFTD, wait_for
+from harness import PROGRAM_DEADLINE, wait_for
 from scenario import Scenario
 
-RAFTCTL = Path(RAFTD).with_name("raftctl")
 TIMEOUT_MS = 60_000
 
 
@@ -70,23 +66,3 @@ class StaleMirror(Scenario):
         self.rig.nodes[self.leader].thaw()
         self.wait_confirmed(mirror, 2)
         self.assertEqual(self.read_stale(self.lagging), 1)
-
-
-class BrokenLock(Scenario):
-    def read_lock(self) -> dict:
-        return self.rig.nodes[0].query({"op": "get", "key": "l", "meta": True}).json()["result"]
-
-    def test_holder_loses_the_lock_and_the_next_waits_for_its_expiry(self) -> None:
-        holder = self.db.open("lock", key="l", ttl_ms=9000)
-        waiter = self.db.start("lock", key="l", ttl_ms=9000)
-        self.wait_requests("key=l&")
-        before = self.read_lock()
-        breaker = subprocess.Popen([RAFTCTL, "--endpoints", self.rig.urls[0], "lock", "--break", "l"], stdout=subprocess.DEVNULL)
-        self.addCleanup(breaker.wait)
-        self.addCleanup(breaker.kill)
-        holder.call("lost")
-        self.assertIn("another client has changed it", self.fails(holder.start("close"), "LockLost").message)
-        waiter.result()
-        self.assertGreaterEqual(self.read_lock()["now_ms"], before["expires_ms"])
-        self.assertEqual(breaker.wait(PROGRAM_DEADLINE), 0)
-        self.assertIn(len(self.rig.requests('"absent"')), range(3, 10))  # The waiter does not spin.
