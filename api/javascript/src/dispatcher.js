@@ -15,7 +15,7 @@ export function makeHttp1Option() {
   if (!current) return {};
   /** @param {object} options @param {object} handler */
   const dispatch = (options, handler) => {
-    // The application may have replaced the global `fetch` with that of undici 7.
+    // The application may have replaced the global `fetch` with that of undici 6, whose handlers differ.
     const dispatcher = "onRequestStart" in handler ? current : findGlobalDispatcher(1);
     return dispatcher.dispatch({ ...options, allowH2: false }, handler);
   };
