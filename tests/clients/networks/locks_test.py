@@ -160,7 +160,7 @@ class HeldLock(LeaseScenario):
         self.assertIn("timeout=2250ms", renewals[-1]["path"], "an attempt takes a sixth of the time to live")
 
     def test_failed_renewals_signal_the_loss_with_its_reason(self) -> None:
-        """The locks wait for their renewals together. The name of each is its fate."""
+        # The locks wait for their renewals together. Each is named after its fault.
         reasons = {"removed": CHANGED, "overwritten": CHANGED, "rewritten": CHANGED, "revoked": "unauthorized",
                    "outage": "not renewed in time.*no_leader", "silence": "not renewed in time"}
         locks = {key: self.db.start("lock", key=key, ttl_ms=9000) for key in reasons}

@@ -7,6 +7,7 @@ from typing import Any
 from driver import Call
 from harness import PROGRAM_DEADLINE, wait_for
 from proxy import problem
+from rig import Rig
 from scenario import PATIENT_MS, Scenario
 
 RESET = ["reset"]
@@ -247,17 +248,19 @@ class Failover(StreamScenario):
             self.rig.heal()
 
     def test_streams_leave_a_frozen_node_or_a_silent_connection_but_not_an_idle_one(self) -> None:
-        """With one URL, a client sends no probes, so it waits for 20 s of silence."""
+        calm = Rig(1)  # No election ends its streams.
+        self.addCleanup(calm.close)
+        idle = self.connect(calm.proxied).start("watch", key="idle")
+        take_changes(idle)
+        calm.forget_requests()
+
         leader = self.rig.leader()
         follower, frozen = (node for node in range(3) if node != leader)
-        idle = self.connect([self.rig.proxied[leader]]).start("watch", key="idle")
-        take_changes(idle)
-        connections = len(self.rig.requests("idle"))
+        # With one URL, a client sends no probes, so it waits for 20 s of silence.
         stuck = Streams(self.connect_at(frozen)), Streams(self.connect([self.rig.proxied[follower]]))
         self.rig.freeze(frozen)
         self.rig.silence(follower)
         event = self.put("k", 1, leader)
         for streams in stuck:
             self.assert_change_arrives(streams, event)
-        event = self.put("idle", 1, leader)
-        self.assertEqual((take_changes(idle), len(self.rig.requests("idle"))), ([event], connections))
+        self.assertEqual((idle.call("connected"), calm.requests()), (True, []))
