@@ -91,9 +91,11 @@ export class Lease {
     const key = this.#key;
     const command = { op: "txn", if: [{ key, equals: this.#value }], then: [{ op: "delete", key, quiet: true }] };
     const elapsedMs = startStopwatch();
+    // The call's timeout covers only the acquisition, and the cleanup if that fails.
+    const limitMs = Math.min(this.#unsettled ? this.timeoutMs : this.#transport.timeoutMs, this.ttlMs);
     /** @param {string} [idempotencyKey] */
     const send = async (idempotencyKey) => {
-      const timeoutMs = Math.max(1, Math.min(this.timeoutMs, this.ttlMs) - elapsedMs());
+      const timeoutMs = Math.max(1, limitMs - elapsedMs());
       return requireResult(await this.#transport.write(command, { timeoutMs, idempotencyKey, role: "release" }));
     };
     try {

@@ -103,7 +103,8 @@ class Lease(ABC):
     async def _delete_key(self) -> bool:
         """Returns whether the key still had the value. Has its own scope, because it also runs while the client closes."""
         command = self._build_if_owned({"op": "delete", "key": self.key, "quiet": True})
-        timeout = min(self._ttl, self._timeout)  # A key that is not deleted expires.
+        # The call's timeout covers only the acquisition, and the cleanup if that fails. A key that is not deleted expires.
+        timeout = min(self._ttl, self._timeout if self._unsettled else self._transport.timeout)
         retry = Retry(self._transport.rotation, timeout, min(self._ttl * ATTEMPT_TIMEOUT, FIRST_TIMEOUT))
 
         async def send(idempotency_key: str | None) -> bool:

@@ -75,6 +75,12 @@ class Retries(Scenario):
             db.start("get", key="next").failure()
             self.assertEqual(self.rig.requests("next"), [], verb)
 
+    def test_short_timeout_of_a_registration_does_not_limit_its_deletion(self) -> None:
+        registration = self.db.open("register", key="r", value=1, ttl_ms=PATIENT_MS, timeout_ms=3000)
+        self.inject(problem(503, "no_leader", times=4, delay=0.9))
+        registration.call("close")
+        self.assertIsNone(self.read("r"))
+
     def test_response_that_arrives_steadily_is_cut_off_only_by_the_timeout(self) -> None:
         value = "€" * 12_000
         self.write({"op": "set", "key": "long", "value": value})

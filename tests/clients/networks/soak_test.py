@@ -42,8 +42,8 @@ class Soak(Scenario):
         self.addCleanup(self.stopping.set)
         pool = ThreadPoolExecutor(len(jobs))
         self.threads: list[Future] = [pool.submit(self.repeat, *item) for item in jobs.items()]
+        self.wait_progress()
         for fault in faults:
-            self.wait_progress()
             fault(self.rig.leader())
             self.wait_progress(self.jobs_during_faults)
             self.rig.heal()

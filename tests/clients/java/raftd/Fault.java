@@ -15,11 +15,6 @@ record Fault(Map<String, Object> members) {
         return holdRequest().with("forward", false);
     }
 
-    /** Lets the node serve the request, and closes the connection in place of the response. */
-    static Fault loseResponse() {
-        return cutAfter(0);
-    }
-
     /** Lets the node serve the request, and closes the connection after a part of the response. */
     static Fault cutAfter(int bytes) {
         return new Fault(Map.of("cut_after", bytes));
@@ -43,11 +38,6 @@ record Fault(Map<String, Object> members) {
     /** Responds with the error of a node that has rejected the request. */
     static Fault reject(int status, String code) {
         return respond(status, Map.of("code", code, "detail", "injected", "outcome", "rejected"));
-    }
-
-    /** Lets the node apply a write, and responds that its outcome is unknown. */
-    static Fault applyAndTimeOut() {
-        return replaceResponse(504, Map.of("code", "timeout", "detail", "injected", "outcome", "unknown"));
     }
 
     /** Returns the text of an event, for the body of a staged stream. */

@@ -93,10 +93,6 @@ final class Rig implements AutoCloseable {
         return call("leader").asInt();
     }
 
-    void awaitNewLeader(int old) {
-        call("wait_new_leader", Map.of("old", old));
-    }
-
     void kill(int node) {
         call("kill", Map.of("node", node));
     }
