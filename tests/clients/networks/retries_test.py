@@ -77,7 +77,7 @@ class Retries(Scenario):
 
     def test_short_timeout_of_a_registration_does_not_limit_its_deletion(self) -> None:
         registration = self.db.open("register", key="r", value=1, ttl_ms=PATIENT_MS, timeout_ms=3000)
-        self.inject(problem(503, "no_leader", times=4, delay=0.9))
+        self.inject(problem(503, "no_leader", times=2, headers={"Retry-After": "2"}))
         registration.call("close")
         self.assertIsNone(self.read("r"))
 

@@ -1,5 +1,6 @@
 """All libraries work on the same keys while nodes fail. With SOAK_SECONDS, each test goes on for so long with random faults."""
 
+import math
 import os
 import random
 import threading
@@ -38,12 +39,14 @@ class Soak(Scenario):
         workload = Workload()
         jobs = {(library, name): job for library, caller in zip(MIX, callers) for name, job in workload.list_jobs(caller).items()}
         self.successes = dict.fromkeys(jobs, 0)
+        self.goals: dict[tuple[str, str], int] = {}
         self.stopping = threading.Event()
         self.addCleanup(self.stopping.set)
         pool = ThreadPoolExecutor(len(jobs))
         self.threads: list[Future] = [pool.submit(self.repeat, *item) for item in jobs.items()]
         self.wait_progress()
         for fault in faults:
+            self.wait_busy()
             fault(self.rig.leader())
             self.wait_progress(self.jobs_during_faults)
             self.rig.heal()
@@ -57,7 +60,9 @@ class Soak(Scenario):
             wait_for(lambda: len(list_sockets(driver)) <= 2, "the closed client has no socket")  # An event loop has a pair of its own.
 
     def repeat(self, name: tuple[str, str], job: Callable[[], object]) -> None:
-        while not self.stopping.wait(0.2):
+        while not self.stopping.wait(0.1):
+            if self.successes[name] >= self.goals.get(name, math.inf):
+                continue
             try:
                 job()
                 self.successes[name] += 1
@@ -65,16 +70,24 @@ class Soak(Scenario):
                 assert failure.kind in EXCUSED, (name, failure)
 
     def wait_progress(self, jobs: Collection[str] | None = None) -> None:
-        goals = {name: count + 2 for name, count in self.successes.items() if jobs is None or name[1] in jobs}
-        for name, goal in goals.items():
+        """A job that has reached its goal rests meanwhile, since neither the lock nor an update is fair."""
+        self.goals = {name: count + 2 for name, count in self.successes.items() if jobs is None or name[1] in jobs}
+        for name, goal in self.goals.items():
             wait_for(lambda: self.successes[name] >= goal or any(thread.done() for thread in self.threads), f"progress of {name}", PROGRAM_DEADLINE)
         for thread in filter(Future.done, self.threads):
             thread.result()
+        self.goals = {}
+
+    def wait_busy(self) -> None:
+        """Returns once the jobs have resumed, so that a fault meets calls in progress."""
+        goal = sum(self.successes.values()) + len(MIX)
+        wait_for(lambda: sum(self.successes.values()) >= goal, "the jobs resume", PROGRAM_DEADLINE)
 
     def inject_at_random(self, seconds: float) -> None:
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             self.wait_progress()
+            self.wait_busy()
             fault, leader = random.choice([self.rig.kill, self.rig.freeze]), self.rig.leader()
             for offset in random.choice(VICTIMS):
                 fault((leader + offset) % 3)

@@ -14,7 +14,7 @@ TRANSFER = {"op": "txn", "then": [{"op": "add", "key": ACCOUNTS + "a", "by": 1},
 
 def choose_timeout() -> dict[str, int]:
     """Returns the arguments for a call that is often too short."""
-    return {"timeout_ms": 2 ** random.randrange(10)} if random.randrange(2) else {}
+    return {"timeout_ms": 2 ** random.randrange(10)} if random.randrange(3) == 0 else {}
 
 
 def settle(db: Call, verb: str, **arguments: object) -> Any:

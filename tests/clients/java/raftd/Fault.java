@@ -15,11 +15,6 @@ record Fault(Map<String, Object> members) {
         return holdRequest().with("forward", false);
     }
 
-    /** Lets the node serve the request, and closes the connection after a part of the response. */
-    static Fault cutAfter(int bytes) {
-        return new Fault(Map.of("cut_after", bytes));
-    }
-
     /** Lets the node serve the request, and passes on nothing of the response. */
     static Fault staySilent() {
         return new Fault(Map.of("stall_after", 0));
