@@ -143,7 +143,7 @@ func (c call) repeat(req *request, p *place, result any) (*response, error) {
 			return nil, giveUp(err)
 		}
 		// The rest of the time is for other nodes, if this one is frozen.
-		a.silence += shorter(p.uploadTime(), r.left()/4)
+		a.silence += shorter(p.uploadTime(), (r.left()-a.timeout)/2)
 		began := now()
 		resp, f := c.try(req, a, result)
 		if f == nil {

@@ -51,9 +51,9 @@ final class Retry {
             return Durations.min(silence, deadline.remaining());
         }
 
-        /** Returns a longer attempt. Most of the remaining time stays for other nodes, in case this one is frozen. */
+        /** Returns a longer attempt. Half of the spare time stays for other nodes, in case this one is frozen. */
         Attempt withUploadTime(Duration upload) {
-            Duration extension = Durations.min(upload, deadline.remaining().dividedBy(4));
+            Duration extension = Durations.min(upload, deadline.remaining().minus(timeout).dividedBy(2));
             return new Attempt(node, timeout, silence.plus(extension), deadline);
         }
     }
