@@ -107,6 +107,7 @@ func TestUnusableTLSSettings(t *testing.T) {
 		connect(t, Config{URLs: r.Proxied, TLS: config}) // Without TLS, it needs no authority.
 	}
 	rejects(&tls.Config{RootCAs: x509.NewCertPool()}, "Config.TLS.RootCAs")
+	rejects(&tls.Config{MinVersion: tls.VersionTLS13, MaxVersion: tls.VersionTLS12}, "Config.TLS: tls: no supported versions")
 
 	node := filepath.Join(filepath.Dir(r.CA), "node1")
 	pair, err := tls.LoadX509KeyPair(node+".pem", node+".key")

@@ -4,6 +4,9 @@ import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
+	"io"
+	"net"
 	"net/url"
 	"os"
 )
@@ -17,9 +20,12 @@ func (c Config) resolveTLS(urls []*url.URL) (config *tls.Config, origin string, 
 	}
 	if c.TLS != nil {
 		config = c.TLS.Clone()
-	}
-	if err := checkKeys(config.Certificates); err != nil {
-		return nil, "", err
+		if err := checkKeys(config.Certificates); err != nil {
+			return nil, "", err
+		}
+		if err := checkHandshake(config.Clone()); err != nil {
+			return nil, "", err
+		}
 	}
 	switch {
 	case config.InsecureSkipVerify:
@@ -67,6 +73,18 @@ func checkKeys(chains []tls.Certificate) error {
 		if !isKnown || !hasKey || !public.Equal(signer.Public()) {
 			return invalidArgument("cannot load Config.TLS.Certificates[%d]: the key does not match the certificate", i)
 		}
+	}
+	return nil
+}
+
+// checkHandshake rejects a configuration that cannot begin a handshake, such as
+// one without a usable version of TLS. It modifies config.
+func checkHandshake(config *tls.Config) error {
+	config.ServerName, config.ClientSessionCache = "localhost", nil
+	conn, _ := net.Pipe()
+	conn.Close()
+	if err := tls.Client(conn, config).Handshake(); !errors.Is(err, io.ErrClosedPipe) {
+		return invalidArgument("cannot load Config.TLS: %v", err)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@
 
 import os
 import ssl
+from contextlib import suppress
 
 from ._retry import Failure
 
@@ -12,8 +13,8 @@ STRICT_HINT = ("; Python 3.13 and later verify strictly: an authority needs keyU
                "or pass as ssl a context whose verify_flags lack VERIFY_X509_STRICT")
 
 
-class UnusableAuthorities(Failure):
-    """The client cannot load its own authorities, so no node can help."""
+class UnusableSettings(Failure):
+    """The client cannot use its own settings for TLS, so no node can help."""
 
     @property
     def transient(self) -> bool:
@@ -24,24 +25,37 @@ class Trust:
     """The caller's TLS context, or else one that trusts the system's authorities and the file in RAFTD_TLS_CA."""
 
     def __init__(self, context: ssl.SSLContext | None) -> None:
-        self._context = context
+        self._option = context
+        self._context: ssl.SSLContext | None = None
         self._variables = {name: os.environ[name] for name in VARIABLES if os.environ.get(name)}
         sources = [f"{name}={value}" for name, value in self._variables.items()]
         self._origin = "the option ssl" if context else " and ".join([*sources, "the system's store"])
 
     def load_context(self) -> ssl.SSLContext:
         if self._context is None:
-            context = ssl.create_default_context()
-            name = next(iter(self._variables), None)
-            if name in ("RAFTD_TLS_CA", "SSL_CERT_FILE"):  # OpenSSL ignores an unusable SSL_CERT_FILE, which is right only beside another source.
-                path = self._variables[name]
-                try:
-                    context.load_verify_locations(path)
-                except OSError as error:
-                    raise UnusableAuthorities("bad_certificate", f"cannot load {name}={path}: {error}") from error
-            self._context = context
+            self._context = _check_context(self._option) if self._option else self._create_context()
         return self._context
+
+    def _create_context(self) -> ssl.SSLContext:
+        context = ssl.create_default_context()
+        name = next(iter(self._variables), None)
+        if name in ("RAFTD_TLS_CA", "SSL_CERT_FILE"):  # OpenSSL ignores an unusable SSL_CERT_FILE, which is right only beside another source.
+            try:
+                context.load_verify_locations(self._variables[name])
+            except OSError as error:
+                raise UnusableSettings("bad_certificate", f"cannot load {name}={self._variables[name]}: {error}") from error
+        return context
 
     def explain(self, error: ssl.SSLCertVerificationError) -> str:
         hint = STRICT_HINT if error.verify_code in STRICT_ERRORS else ""
         return f"{error}; the certificate authorities come from {self._origin}{hint}"
+
+
+def _check_context(context: ssl.SSLContext) -> ssl.SSLContext:
+    """Returns the context if it can begin a handshake. One for servers cannot, nor one without a usable version of TLS."""
+    try:
+        with suppress(ssl.SSLWantReadError):
+            context.wrap_bio(ssl.MemoryBIO(), ssl.MemoryBIO(), server_hostname="localhost").do_handshake()
+    except ssl.SSLError as error:
+        raise UnusableSettings("bad_certificate", f"cannot load the option ssl: {error}") from error
+    return context

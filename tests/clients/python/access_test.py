@@ -79,11 +79,12 @@ class TlsTest(ClientTest):
             with mock.patch.dict(os.environ, {variable: path}):
                 self.assertRegex(self.reject(self.rig.urls), f"come from .*{variable}={path} and .*the system's store")
 
-    def test_unusable_authorities_fail_without_a_node(self):
+    def test_unusable_settings_fail_without_a_node(self):
         dead = dead_url().replace("http", "https")
         for variable, path in itertools.product(("RAFTD_TLS_CA", "SSL_CERT_FILE"), (self.rig.ca + ".missing", os.devnull, __file__)):
             with mock.patch.dict(os.environ, {"SSL_CERT_DIR": "", variable: path}):
                 self.assertIn(f"cannot load {variable}={path}", self.reject([dead, dead_url()]))
+        self.assertIn("cannot load the option ssl", self.reject(dead, ssl=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)))
         with mock.patch.dict(os.environ, RAFTD_TLS_CA=self.rig.ca, SSL_CERT_FILE=os.devnull):
             self.client(self.rig.urls).put("k", 1)
 

@@ -163,12 +163,16 @@ final class TlsTest extends ClientTestCase {
     }
 
     @Test
-    void contextWithoutAuthoritiesFailsAtOnce(@TempDir Path folder) throws GeneralSecurityException, IOException {
+    void unusableContextFailsAtOnce(@TempDir Path folder) throws GeneralSecurityException, IOException {
         KeyStore withoutPassword = KeyStore.getInstance(writeTrustStore(folder).toFile(), (char[]) null);
         SSLContext context = newContext(withoutPassword);
         RaftdClient client = connect(patientBuilder(url(), rig.deadUrl()).sslContext(context));
-        assertContains("password; the certificate authorities come from the option sslContext",
+        assertContains("cannot load the option sslContext: the truststore is empty, or lacks its password",
                 assertRejected("bad_certificate", () -> client.put("k", 1)).getMessage());
+
+        SSLContext outdated = SSLContext.getInstance("TLSv1");
+        outdated.init(null, null, null);
+        assertRejected("bad_certificate", () -> connect(patientBuilder(url()).sslContext(outdated)).put("k", 1));
 
         MockNode silent = closeAfterTest(new MockNode(MockNode::readRequest));
         RaftdClient afterAttempt = connect(patientBuilder(silent.url(), url()).sslContext(context));

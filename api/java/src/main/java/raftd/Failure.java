@@ -45,7 +45,7 @@ final class Failure extends Exception {
         return new Failure(UNREACHABLE, url + ": " + reason, 0, sent ? Outcome.UNKNOWN : Outcome.REJECTED, cause);
     }
 
-    /** Returns the failure for a handshake in which the client has not accepted the node's certificate. */
+    /** Returns the failure for a handshake that the client itself has ended. */
     static Failure ofCertificate(NodeUrl url, String reason, IOException cause) {
         return new Failure(BAD_CERTIFICATE, url + ": " + reason, 0, Outcome.REJECTED, cause);
     }
@@ -113,7 +113,7 @@ final class Failure extends Exception {
 
     /** Returns true if another attempt can succeed. */
     boolean isTransient() {
-        if (code.equals("retry_too_late") || TrustedAuthorities.areMissing(getCause())) {
+        if (code.equals("retry_too_late") || TrustedAuthorities.areUnusable(getCause())) {
             return false;
         }
         return !hasStatus() || isOverload() || (status >= 500 && status != INSUFFICIENT_STORAGE);

@@ -23,6 +23,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
@@ -69,21 +70,28 @@ record TrustedAuthorities(SSLContext context, String origin) {
         return new TrustedAuthorities(context, describeDefaults());
     }
 
-    /** Returns true if a handshake has failed because the client has not accepted the node's certificate. */
+    /** Returns true if a handshake has failed because of the client's settings, or the node's certificate. */
     static boolean haveRejected(Throwable error) {
-        return areMissing(error) || listCauses(error).anyMatch(CertificateException.class::isInstance);
+        return areUnusable(error) || listCauses(error).anyMatch(CertificateException.class::isInstance);
     }
 
-    /** Returns true if a handshake has failed because the caller's context has no authority. Nothing else shows it. */
-    static boolean areMissing(Throwable error) {
+    /** Returns true if a handshake has failed as it would with any node. Nothing else shows that in a given context. */
+    static boolean areUnusable(Throwable error) {
+        return lacksAnchors(error) || listCauses(error).anyMatch(cause ->
+                cause instanceof SSLHandshakeException && cause.toString().contains("No appropriate protocol"));
+    }
+
+    private static boolean lacksAnchors(Throwable error) {
         return listCauses(error).anyMatch(cause ->
                 cause instanceof InvalidAlgorithmParameterException && cause.toString().contains("trustAnchors"));
     }
 
     /** Returns the reason for an error that {@link #haveRejected} accepts. */
     String explain(IOException error) {
-        String reason = areMissing(error) ? "the truststore is empty, or lacks its password" : error.getMessage();
-        return reason + "; the certificate authorities come from " + origin;
+        String reason = lacksAnchors(error) ? "the truststore is empty, or lacks its password" : error.getMessage();
+        return areUnusable(error)
+                ? "cannot load " + origin + ": " + reason
+                : reason + "; the certificate authorities come from " + origin;
     }
 
     /** The JVM silently replaces a missing truststore by its own, and reads one without its password as empty. */
