@@ -2,7 +2,6 @@
 import { equal, hold, IN_BROWSER, rejects, repeat, Unavailable, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1 };
-const LONG = { ttlMs: 600_000 };
 const countWrites = (requests) => new Set(requests.map(({ headers }) => headers["idempotency-key"])).size;
 
 export const tests = {

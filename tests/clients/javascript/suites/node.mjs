@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { inspect } from "node:util";
 import { runProgram } from "../program.mjs";
 import { Rejected, Unavailable, UnknownOutcome } from "../support.mjs";
-import { check, collect, equal, hold, problem, rejects, repeat, TOKEN, waitFor } from "../support.mjs";
+import { check, collect, equal, problem, rejects, repeat, TOKEN, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1, tokens: [`write ${TOKEN}`] };
 

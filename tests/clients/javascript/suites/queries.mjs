@@ -1,6 +1,6 @@
 // Watched queries, and the refusals of a service.
 import { Rejected, Unavailable, UnknownOutcome } from "../support.mjs";
-import { check, collect, equal, PAGE_HEADERS, problem, rejects, TOKEN, waitFor } from "../support.mjs";
+import { check, collect, equal, PAGE_HEADERS, problem, rejects, TOKEN } from "../support.mjs";
 
 export const rigOptions = { tokens: [`write ${TOKEN}`] };
 const GET = { op: "get", key: "k" };
