@@ -176,15 +176,16 @@ func (r *retry) abandon() {
 	}
 }
 
-// leaveSilentNode leaves the present node, whose attempt may have outlasted the
-// call. An earlier failure stays the cause.
+// leaveSilentNode leaves the present node if its attempt was the first, and has
+// outlasted the call. After a failure, the present node may not have been tried.
 func (r *retry) leaveSilentNode() {
+	if r.cause != nil {
+		return
+	}
 	n := r.pool.nodes[r.position].Load()
 	r.pool.discard(r.position, n)
 	r.pool.leave(r.position)
-	if r.cause == nil {
-		r.cause = connectionFailure(n, errSilent, true)
-	}
+	r.cause = connectionFailure(n, errSilent, true)
 }
 
 // renew starts over at the present node, and without a time limit, after a

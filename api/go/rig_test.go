@@ -142,17 +142,7 @@ func (r *rig) connections() (count int) {
 	return count
 }
 
-func (r *rig) leader() (node int) {
-	r.call("leader", nil, &node)
-	return node
-}
-
 func (r *rig) deadURL() (url string) {
 	r.call("dead_url", nil, &url)
 	return url
-}
-
-// startingAt returns urls, beginning with that of a node.
-func startingAt(urls []string, node int) []string {
-	return append(append([]string(nil), urls[node:]...), urls[:node]...)
 }

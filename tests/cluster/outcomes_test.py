@@ -83,7 +83,7 @@ class NginxTest(ClusterTest):
         port = nginx.enter_context(start_nginx([dying_port, cluster.nodes[0].port, cluster.nodes[0].port]))
         client = Client(port)
         self.addCleanup(client.close)
-        return client.ask("GET", "/raft/").status == 404
+        self.assertEqual(client.ask("GET", "/raft/").status, 404)
         return client
 
     def start_dying_node(self, cluster):

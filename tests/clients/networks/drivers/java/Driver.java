@@ -5,6 +5,7 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -53,7 +54,9 @@ final class Driver {
         } catch (LockedException e) {
             send("error", "{\"kind\":\"Conflict\",\"code\":\"locked\",\"message\":\"tryLock is empty\"}");
         } catch (Exception e) {
-            String more = e instanceof RaftdException r ? ",\"code\":" + quote(r.code()) + ",\"status\":" + r.status() : "";
+            String more = e instanceof RaftdException r
+                    ? ",\"code\":" + quote(r.code()) + ",\"status\":" + r.status()
+                    : "";
             send("error", "{\"kind\":" + quote(e.getClass().getSimpleName().replace("Exception", ""))
                     + (e instanceof UnknownOutcomeException u ? ",\"key\":" + quote(u.idempotencyKey()) : "")
                     + ",\"message\":" + quote(String.valueOf(e.getMessage())) + more + "}");
@@ -82,8 +85,10 @@ final class Driver {
     private Object inspect(Object target) {
         return switch (verb) {
             case "held" -> ((HeldLock) target).isHeld();
-            case "connected" -> target instanceof Mirror mirror ? mirror.isConnected() : ((Watch<?>) target).isConnected();
-            case "peek" -> ((Mirror) target).list().stream().map(e -> quote(e.key()) + ":" + e.value()).collect(joining(",", "{", "}"));
+            case "connected" -> target instanceof Mirror m ? m.isConnected() : ((Watch<?>) target).isConnected();
+            case "peek" -> ((Mirror) target).list().stream()
+                    .map(entry -> quote(entry.key()) + ":" + entry.value())
+                    .collect(joining(",", "{", "}"));
             default -> throw new IllegalArgumentException("unknown call " + verb);
         };
     }
@@ -140,7 +145,8 @@ final class Driver {
             return "{\"index\":" + result.index() + ",\"result\":" + result.value() + "}";
         }
         if (item instanceof Event.Put put) {
-            return "[\"put\"," + quote(put.entry().key()) + "," + put.entry().value() + "," + put.entry().modified() + "]";
+            Entry entry = put.entry();
+            return "[\"put\"," + quote(entry.key()) + "," + entry.value() + "," + entry.modified() + "]";
         }
         if (item instanceof Event.Delete delete) {
             return "[\"delete\"," + quote(delete.key()) + "]";
@@ -170,7 +176,9 @@ final class Driver {
     }
 
     private static String quote(String text) {
-        return text.chars().mapToObj(c -> "\\u" + Integer.toHexString(0x10000 | c).substring(1)).collect(joining("", "\"", "\""));
+        return text.chars()
+                .mapToObj(c -> "\\u" + HexFormat.of().toHexDigits((char) c))
+                .collect(joining("", "\"", "\""));
     }
 
     /** Stands for the empty result of tryLock, where the other clients have an error. */
