@@ -71,6 +71,18 @@ class FrozenLink(SlowLink):
         yield slice(0, size)
 
 
+class StallingLink(SlowLink):
+    """Stops in the middle of its first large response, and is fast afterwards."""
+
+    def pace(self, size):
+        yield slice(0, size // 2)
+        if size >= len(VALUE):
+            self.server.transfers.append(self.command)
+            if len(self.server.transfers) == 1:
+                self.server.thawed.wait()
+        yield slice(size // 2, size)
+
+
 class TricklingLink(SlowLink):
     """Never finishes its response to the first renewal of a lock, but keeps sending."""
 
@@ -127,6 +139,14 @@ class SlowLinkTest(ClusterTest):
         self.addCleanup(link.thawed.set)
         ctl("put", "a", given=VALUE, endpoints=link.url)
         self.assertEqual(link.transfers, ["PUT", "PUT"])
+
+    def test_a_list_that_stalls_is_retried_within_the_default_timeout(self):
+        ctl("put", "a", given=VALUE, endpoints=url(self.node))
+        link = self.open_link(StallingLink)
+        link.thawed = threading.Event()
+        self.addCleanup(link.thawed.set)
+        self.assertTrue(ctl("get", "--prefix", "a", endpoints=link.url)[0] == f"a\n{VALUE}\n")
+        self.assertEqual(link.transfers, ["GET", "GET"])
 
     def test_a_renewal_is_retried_although_its_response_trickles(self):
         link = self.open_link(TricklingLink)

@@ -10,8 +10,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-constexpr uint32_t OUTAGE_MS = 2000;   /* The time without a working node after which an outage has begun. */
-constexpr uint32_t SILENCE_MS = 12000; /* A node sends a comment on an idle stream every 10 s. */
+constexpr uint32_t OUTAGE_MS = 2000; /* The time without a working node after which an outage has begun. */
 constexpr int RETRY_MS = 500;
 constexpr int REJECTED_RETRY_MS = 5000; /* Longer, because each rejection adds a line to the node's audit log. */
 
@@ -96,7 +95,6 @@ int follow_read(struct ctl *ctl, struct follow_scope scope, struct cow_tree *out
     if (!request_check_key(scope.key, scope.is_prefix)) {
         return CTL_WRONG_OPTION;
     }
-    ctl->client->watch_silence_ms = SILENCE_MS;
     const bool may_be_stale = ctl->options->consistency == RAFTCLIENT_STALE;
     const int code = request_judge(ctl, may_be_stale ? read_stale_state(ctl, scope, out_state, out_is_stale)
                                                      : read_state(ctl, scope, ctl->options, out_state));
@@ -189,7 +187,6 @@ static bool replace_client(struct ctl *ctl) {
     }
     raftclient_destroy(ctl->client);
     ctl->client = client;
-    client->watch_silence_ms = SILENCE_MS;
     raftclient_set_timeout(client, RAFTCLIENT_TIMEOUT_MS);
     return true;
 }

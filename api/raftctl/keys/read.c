@@ -179,7 +179,7 @@ static int print_prefix(const struct ctl *ctl, struct request_path *path) {
     request_path_add(path, wants_values(ctl->options) ? "whole" : "whole&keys");
     struct call call = {.method = "GET",
                         .path = path->text,
-                        .silence_ms = RAFTCLIENT_SILENCE_MS,
+                        .silence_ms = REQUEST_SILENCE_MS,
                         .sink = on_list_bytes,
                         .sink_context = spool};
     const struct raftclient_answer *response = request_send(ctl, &call);

@@ -225,6 +225,7 @@ static bool on_event(void *context, const char *name, const char *data, size_t s
 
 const struct raftclient_answer *events_follow(const struct ctl *ctl, const char *path, events_callback callback,
                                               void *context) {
+    ctl->client->watch_silence_ms = REQUEST_SILENCE_MS;
     struct events events = {.callback = callback, .context = context};
     const struct raftclient_answer *response = watch_keys(ctl->client, path, on_event, &events);
     entry_buffers_free(&events.buffers);

@@ -37,6 +37,9 @@ static inline const char *output_choose_plural(uint64_t count) {
 /* Enough for a key that is percent-encoded, and the parameters. */
 enum { REQUEST_PATH_SIZE = 3 * PAIR_KEY_SIZE_MAX + 512 };
 
+/* A list or a stream leaves a node that is silent for this long. A node sends a comment on an idle stream every 10 s. */
+constexpr uint32_t REQUEST_SILENCE_MS = 12000;
+
 #define REQUEST_PLAIN_BYTES "Content-Type: application/octet-stream"
 #define REQUEST_UNTYPED     "Content-Type:" /* libcurl omits a header without a value. */
 
