@@ -25,6 +25,10 @@ type message struct {
 	Modified uint64          `json:"modified"`
 	Index    *uint64         `json:"index"`
 	Result   json.RawMessage `json:"result"`
+
+	// These replace Key and Value for bytes of etcd that are not UTF-8.
+	KeyBytes   string `json:"key_base64"`
+	ValueBytes string `json:"value_base64"`
 }
 
 // A stream delivers events, and resumes on the next node after any failure.
@@ -189,7 +193,7 @@ func parseMessage(n *node, b block) (*message, *failure) {
 	case "reset":
 		valid = true
 	case "put":
-		valid = json.Unmarshal(b.data, m) == nil && m.Value != nil && m.Modified != 0
+		valid = json.Unmarshal(b.data, m) == nil && (m.Value != nil || m.ValueBytes != "") && m.Modified != 0
 	case "delete":
 		valid = json.Unmarshal(b.data, m) == nil
 	case "synced":

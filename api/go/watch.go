@@ -111,6 +111,10 @@ func (c *Client) newKeyStream(key string, isPrefix bool, each func(Event) error,
 		req.query += "&prefix"
 	}
 	deliver := func(m *message) error {
+		if m.KeyBytes != "" || m.ValueBytes != "" {
+			return newError(ErrRejected, "wrong_type",
+				"the watch has a key or value that is not text; read the bytes of etcd with one of its clients")
+		}
 		event := Event{Type: EventType(m.name), Entry: Entry{m.Key, m.Value, m.Modified}}
 		if m.Index != nil {
 			event.Index = *m.Index

@@ -10,7 +10,8 @@ import { decode, encode } from "./json.js";
  * @property {(id: string) => boolean} acceptEvent Records that an event has arrived. Returns false if the caller has it already.
  */
 
-const KEY_EVENTS = new Map([["reset", []], ["put", ["key", "value", "modified"]], ["delete", ["key"]], ["synced", ["index"]]]);
+// An event may lack `key` and `value`: etcd's bytes that are not UTF-8 are in `key_base64` and `value_base64`.
+const KEY_EVENTS = new Map([["reset", []], ["put", ["modified"]], ["delete", []], ["synced", ["index"]]]);
 
 /** @param {string} data @param {string[]} members Those that the event must have. */
 function decodeEvent(data, members) {

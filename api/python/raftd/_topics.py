@@ -3,6 +3,7 @@
 from typing import Any, Protocol, TypeVar
 
 from ._arguments import encode_json
+from ._errors import Rejected
 from ._transport import Request
 from ._types import Delete, Event, Put, Reset, Response, Synced
 
@@ -31,6 +32,8 @@ class KeyTopic(Topic[Event]):
         match name:
             case b"reset":
                 return Reset()
+            case b"put" | b"delete" if "key_base64" in data or "value_base64" in data:
+                raise Rejected("wrong_type", "the watch has a key or value that is not text; read the bytes of etcd with one of its clients")
             case b"put":
                 return Put(data["key"], data["value"], data["modified"])
             case b"delete":

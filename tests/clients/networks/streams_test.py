@@ -3,12 +3,13 @@
 import itertools
 import json
 from typing import Any
+from urllib.request import Request, urlopen
 
 from driver import Call
 from harness import PROGRAM_DEADLINE, wait_for
 from proxy import problem
 from rig import Rig
-from scenario import PATIENT_MS, Scenario
+from scenario import CLIENT, PATIENT_MS, Scenario
 
 RESET = ["reset"]
 TOKEN = "token-that-gets-revoked"
@@ -264,3 +265,20 @@ class Failover(StreamScenario):
         for streams in stuck:
             self.assert_change_arrives(streams, event)
         self.assertEqual((idle.call("connected"), calm.requests()), (True, []))
+
+
+class BytesOfEtcd(Scenario):
+    options = {"count": 1, "extra": ["--machine", "etcd"]}
+
+    def setUp(self) -> None:
+        """Deletes no keys, since that takes a command of the hashmap."""
+
+    def test_key_or_value_that_is_not_text_does_not_stall_a_stream(self) -> None:
+        for prefix, name, value in ("key", "%FF", b"text"), ("value", "k", b"\xff"):
+            urlopen(Request(f"{self.rig.urls[0]}/v1/kv/{prefix}/{name}", value, self.rig.nodes[0].headers, method="PUT")).close()
+            watch, mirror = (self.db.start(verb, key=prefix) for verb in ("watch_prefix", "mirror"))
+            if CLIENT == "javascript":  # Its events can have any members.
+                self.assertEqual(([event[0] for event in take_changes(watch)], mirror.failure()), (["reset", "put"], None))
+            else:
+                self.fails(watch, "Rejected", "wrong_type")
+                self.fails(mirror, "Rejected", "wrong_type")

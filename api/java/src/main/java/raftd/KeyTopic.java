@@ -20,6 +20,11 @@ record KeyTopic(String key, boolean isPrefix) implements Topic<Event> {
 
     @Override
     public Optional<Event> convert(String event, String id, Json data) {
+        if (data.get("key_base64").isPresent() || data.get("value_base64").isPresent()) {
+            throw new RejectedException("wrong_type", 0,
+                    "the watch has a key or value that is not text; read the bytes of etcd with one of its clients",
+                    null);
+        }
         return Optional.of(switch (event) {
             case "reset" -> new Event.Reset();
             case "put" -> new Event.Put(Keys.parseEntry(data.string("key").orElseThrow(), data).orElseThrow());
