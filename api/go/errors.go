@@ -119,8 +119,8 @@ func unknownOutcome(err *Error, idempotencyKey string) *Error {
 	return &unknown
 }
 
-// asRejection returns err as an [ErrRejected], for a call that has undone its
-// write.
+// asRejection returns err as an [ErrRejected], which Lock promises for each
+// failure. The caller never gets the lock, but its key may remain.
 func asRejection(err error) error {
 	var e *Error
 	if errors.Is(err, ErrRejected) || !errors.As(err, &e) {

@@ -3,7 +3,7 @@
 // The holder counts the TTL from before it sent a renewal, and the cluster from when it applied it. So the holder signals a loss
 // before another client can acquire the lock. If the holder is paused past that time, only the fencing token protects the data.
 import { checkDuration } from "./arguments.js";
-import { Conflict, LockLost, Rejected, Unavailable, UnknownOutcome } from "./errors.js";
+import { Conflict, LockLost, Rejected, Unavailable } from "./errors.js";
 import { Lease, RENEW_AFTER } from "./lease.js";
 import { loadNodeModule, makeRandomId, startStopwatch } from "./platform.js";
 import { Scope, sleep } from "./scope.js";
@@ -102,8 +102,6 @@ export class Lock {
         }
         await this.#waitForChange(other.modified, this.#waitMs - waitedMs());
       }
-    } catch (error) {
-      throw error instanceof UnknownOutcome ? error.cause : error; // The release undoes the write.
     } finally {
       this.#transport.contenders.leave(ticket);
     }

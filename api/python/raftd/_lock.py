@@ -8,9 +8,9 @@ import socket
 import threading
 import time
 from contextlib import closing, suppress
-from typing import Literal, cast
+from typing import Literal
 
-from ._errors import Conflict, LockLost, RaftdError, Rejected, Unavailable, UnknownOutcome
+from ._errors import Conflict, LockLost, RaftdError, Rejected, Unavailable
 from ._lease import RENEW_AFTER, Lease
 from ._queue import Ticket
 from ._runtime import run_blocking
@@ -38,10 +38,7 @@ class LockLease(Lease):
         self._reason = "this process has given it up, or closed its client"  # Applies unless `_lose` ends the renewals.
 
     async def acquire(self, wait: float) -> None:
-        try:
-            await self._start(self._compete(time.monotonic() + wait))
-        except UnknownOutcome as error:  # The release has undone the write, so only the end of its attempts matters.
-            raise cast(Rejected, error.__context__) from None
+        await self._start(self._compete(time.monotonic() + wait))
 
     def is_lost(self) -> bool:
         """Reads the clock, so it is right even if the renewals are stuck, or the process was frozen."""

@@ -8,10 +8,11 @@ from balancer import Balancer
 from driver import Call
 from harness import PROGRAM_DEADLINE, RAFTD, wait_for
 from proxy import problem
-from scenario import PATIENT_MS, Scenario
+from scenario import CLIENT, PATIENT_MS, Scenario
 
 RAFTCTL = Path(RAFTD).with_name("raftctl")
 CHANGED = "another client has changed it"
+UNSETTLED = "Rejected" if CLIENT in ("go", "java") else "UnknownOutcome"  # Those two promise one class for each failure of `lock`.
 
 # Parts of the requests.
 CREATION, RENEWAL, RELEASE = '"absent"', '"touch"', '"delete"'
@@ -122,10 +123,10 @@ class Acquisition(LeaseScenario):
         self.rig.clear()
         self.fails(late, "Conflict", "locked")
 
-    def test_unknown_outcome_is_undone_and_so_rejected(self) -> None:
+    def test_creation_with_an_unknown_outcome_is_undone(self) -> None:
         self.rig.fault(match=CREATION, cut_after=0)
         self.rig.fault(**problem(507, "storage_full", match=CREATION))
-        self.fails(self.db.start("lock", key="l", ttl_ms=PATIENT_MS), "Rejected", "storage_full")
+        self.fails(self.db.start("lock", key="l", ttl_ms=PATIENT_MS), UNSETTLED)
         self.assertIsNone(self.read("l"))
 
     def test_creation_that_arrives_after_its_release_has_no_effect(self) -> None:
@@ -133,7 +134,7 @@ class Acquisition(LeaseScenario):
         waiter = self.db.start("lock", key="l", ttl_ms=PATIENT_MS)
         self.wait_requests(CREATION)
         self.db.call("close")
-        self.fails(waiter, "Rejected", "closed")
+        self.assertIn("closed", self.fails(waiter, UNSETTLED).message)
         self.assertEqual((self.rig.replay(CREATION).get("code"), self.read("l")), ("key_reused", None))
 
     def test_locks_of_raftctl_and_of_the_client_exclude_each_other(self) -> None:
@@ -164,7 +165,7 @@ class HeldLock(LeaseScenario):
         reasons = {"removed": CHANGED, "overwritten": CHANGED, "rewritten": CHANGED, "revoked": "unauthorized",
                    "outage": "not renewed in time.*no_leader", "silence": "not renewed in time"}
         locks = {key: self.db.start("lock", key=key, ttl_ms=9000) for key in reasons}
-        signals = [lock.start("lost") for lock in locks.values() if lock.result()]
+        signals = {key: lock.start("lost") for key, lock in locks.items() if lock.result()}
         self.rig.fault(**problem(401, "unauthorized", match="revoked", times=None))
         self.rig.fault(**problem(503, "no_leader", match="outage", times=None))
         self.rig.fault(match="silence", hold=True, forward=False, times=None)
@@ -173,8 +174,8 @@ class HeldLock(LeaseScenario):
         self.write({"op": "set", "key": "rewritten", "value": self.read("rewritten"), "ttl_ms": 9000})
 
         successor = self.lock_elsewhere("silence")
-        self.assertFalse(locks["silence"].call("held"), "the loss precedes the next holder")
-        for signal in signals:
+        self.assertTrue(signals["silence"].ended.is_set(), "the signal precedes the next holder")  # `held` would trigger it.
+        for signal in signals.values():
             signal.result()
         self.assertEqual(self.rig.requests(RELEASE), [], "a holder may still be at work after the loss")
         self.rig.clear()
@@ -258,9 +259,11 @@ class CutOffLeader(LeaseScenario):
     def test_its_client_loses_the_lock_before_the_next_holder_starts(self) -> None:
         leader = self.rig.leader()
         first = self.lock(ttl_ms=3000, client=self.connect([self.rig.urls[leader]]))
+        signal = first.start("lost")
         self.rig.cut_off(leader)
         second = self.lock(client=self.connect([self.rig.urls[leader - 1]]))
-        self.assertFalse(first.call("held"))
+        self.assertTrue(signal.ended.is_set(), "the signal precedes the next holder")
+        self.assertEqual((signal.failure(), first.call("held")), (None, False))
         self.assertGreater(second.result(), first.result())
         self.rig.heal()
         self.fails(first.start("close"), "LockLost")

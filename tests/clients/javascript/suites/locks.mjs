@@ -27,11 +27,13 @@ export const tests = {
     await lock.release();
   },
 
-  async "the call's signal reaches the block, and leaves the lock held"({ db }) {
+  async "the call's signal reaches the block, and leaves the lock held"({ db, requests }) {
     const controller = new AbortController();
-    const lock = await hold(db, "l", { ...LONG, signal: controller.signal });
+    const lock = await hold(db, "l", { ttlMs: 6000, signal: controller.signal });
     controller.abort("stop");
     equal(lock.signal.reason, "stop");
+    const { length } = await requests("touch");
+    await waitFor(async () => (await requests("touch")).length > length);
     await lock.release();
   },
 

@@ -55,7 +55,7 @@ final class Acquisition {
      * that a release does not wake them all.
      *
      * @param onWait runs each time that the caller begins to wait for another holder
-     * @throws RejectedException after any failure, since it deletes a key that it may have written
+     * @throws RejectedException after any failure; it tries to delete a key that it may have written
      */
     Optional<HeldLock> run(Turns turns, Runnable onWait) {
         return transport.tasks().run(() -> {

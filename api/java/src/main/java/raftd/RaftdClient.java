@@ -356,7 +356,8 @@ public final class RaftdClient implements AutoCloseable {
      * @param name a key, which nothing else may write
      * @param options {@link Option#ttl}, by default 10 s
      * @return the lock, which the caller must close
-     * @throws RejectedException after any failure; the caller then holds no lock
+     * @throws RejectedException after any failure; the caller then holds no lock, but after an outage its key may
+     *     remain until it expires
      */
     public HeldLock lock(String name, Option... options) {
         return acquire(name, Durations.FOREVER, parse("lock", options, TTL)).orElseThrow();
@@ -369,7 +370,8 @@ public final class RaftdClient implements AutoCloseable {
      * @param wait how long to wait for other holders; zero tries once
      * @param options {@link Option#ttl}, by default 10 s
      * @return the lock, which the caller must close; empty if it still has another holder
-     * @throws RejectedException after any failure; the caller then holds no lock
+     * @throws RejectedException after any failure; the caller then holds no lock, but after an outage its key may
+     *     remain until it expires
      */
     public Optional<HeldLock> tryLock(String name, Duration wait, Option... options) {
         return acquire(name, Arguments.checkWait(wait), parse("tryLock", options, TTL));

@@ -33,7 +33,7 @@ public final class UnknownOutcomeException extends RaftdException {
         return idempotencyKey;
     }
 
-    /** Returns the error of a call that has undone this write. */
+    /** Returns the error of an acquisition. The caller never gets the lock, but its key may remain. */
     RejectedException asRejection() {
         return end;
     }
