@@ -142,8 +142,8 @@ func (c call) repeat(req *request, p *place, result any) (*response, error) {
 		if err != nil {
 			return nil, giveUp(err)
 		}
-		// The rest of the time is for other nodes, if this one is frozen.
-		a.silence += shorter(p.uploadTime(), (r.left()-a.timeout)/2)
+		// Half of the spare time stays for other nodes, in case this one is frozen.
+		a.silence += shorter(p.uploadTime(), longer(r.left()-r.reserve-a.silence, 0)/2)
 		began := now()
 		resp, f := c.try(req, a, result)
 		if f == nil {

@@ -80,7 +80,8 @@ export class Retry {
     this.#hasStarted = true;
     const ms = this.#fixedAttemptMs ?? FIRST_ATTEMPT_MS * 2 ** this.#round;
     this.attemptMs = Math.max(1, Math.ceil(Math.min(ms, this.leftMs, ATTEMPT_MAX_MS)));
-    this.#uploadMs = Math.min(uploadMs, (this.leftMs - this.attemptMs) / 2); // The rest is for other nodes, if this one is frozen.
+    const spareMs = Math.max(this.leftMs - this.attemptMs - this.graceMs, 0);
+    this.#uploadMs = Math.min(uploadMs, spareMs / 2); // The rest is for other nodes, if this one is frozen.
   }
 
   /** How long to wait from now for the response, or its next part. The node's own error should arrive first, since it has the outcome. */

@@ -134,7 +134,8 @@ class Retry:
         timeout = min(self._attempt_timeout or FIRST_TIMEOUT * 2**rounds, MAX_TIMEOUT, left)
         grace = max(timeout / 4, MIN_GRACE)
         extended = min(MAX_TIMEOUT, left)
-        silence = timeout + grace + min(upload_time, (left - timeout) / 2)  # The rest is for other nodes, if this one is frozen.
+        spare = max(left - timeout - grace, 0)
+        silence = timeout + grace + min(upload_time, spare / 2)  # The rest is for other nodes, if this one is frozen.
         return Attempt(self.node, math.ceil(timeout * 1000), math.ceil(extended * 1000), silence, time.monotonic() + left + grace)
 
     def raise_if_final(self, failure: Failure) -> None:

@@ -149,7 +149,7 @@ final class Call {
         Set<Exchange> suspectStreams = new HashSet<>();
         try {
             while (true) {
-                Attempt attempt = place == null ? retry.next() : retry.next().withUploadTime(place.uploadTime());
+                Attempt attempt = place == null ? retry.next() : retry.nextWithUploadTime(place.uploadTime());
                 Stopwatch stopwatch = Stopwatch.start();
                 try {
                     Response response = exchange(request, attempt);

@@ -50,12 +50,6 @@ final class Retry {
         Duration waitLimit() {
             return Durations.min(silence, deadline.remaining());
         }
-
-        /** Returns a longer attempt. Half of the spare time stays for other nodes, in case this one is frozen. */
-        Attempt withUploadTime(Duration upload) {
-            Duration extension = Durations.min(upload, deadline.remaining().minus(timeout).dividedBy(2));
-            return new Attempt(node, timeout, silence.plus(extension), deadline);
-        }
     }
 
     /** Unless it is null, {@code fixedTimeout} is the timeout of each attempt, and the longest pause. */
@@ -98,6 +92,14 @@ final class Retry {
         Duration grace = Durations.max(Duration.ofNanos(timeout.toNanos() / 4), MIN_GRACE);
         generation = node.generation();
         return new Attempt(node, timeout, timeout.plus(grace), deadline);
+    }
+
+    /** Returns a longer attempt. Half of the spare time stays for other nodes, in case this one is frozen. */
+    Attempt nextWithUploadTime(Duration upload) {
+        Attempt usual = next();
+        Duration spare = Durations.max(deadline.remaining().minus(reserve).minus(usual.silence()), Duration.ZERO);
+        Duration extension = Durations.min(upload, spare.dividedBy(2));
+        return new Attempt(node, usual.timeout(), usual.silence().plus(extension), deadline);
     }
 
     /** Records a failure of the last attempt. Returns true if no other can succeed. */
