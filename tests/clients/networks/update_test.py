@@ -38,10 +38,13 @@ class Update(Scenario):
         self.fails(self.connect(timeout_ms=2000).start("update", key="n"), "Conflict", "condition_failed")
 
     def test_pauses_stay_short_or_busier_writers_would_starve_an_update(self) -> None:
-        self.inject({**CONFLICT, "times": 16})
-        self.connect(timeout_ms=PATIENT_MS).call("update", key="n")
-        times = [request["time"] for request in self.rig.requests("txn")[6:]]
-        self.assertLess(min(after - before for before, after in itertools.pairwise(times)), 0.5)  # A busy machine delays only some.
+        db = self.connect(timeout_ms=4000)
+
+        def outlasts_conflicts() -> bool:
+            self.rig.clear()
+            self.inject({**CONFLICT, "times": 16})  # With the pauses of other retries, no update would have time for so many.
+            return db.start("update", key="n").failure() is None
+        wait_for(outlasts_conflicts, "an update succeeds")  # A busy machine may use up the time of some.
 
     def test_updates_of_one_client_take_turns_after_a_conflict(self) -> None:
         db = self.connect(timeout_ms=PATIENT_MS)
@@ -73,7 +76,9 @@ class Competition(Scenario):
 
     def test_each_client_makes_progress_and_the_sum_is_exact(self) -> None:
         sums: dict[str, list[int]] = {library: [] for library in MIX}
-        clients = {library: self.connect_at(i % 3, library, timeout_ms=PATIENT_MS) for i, library in enumerate(MIX)}
+        clients = {library: self.connect(self.rig.proxied[i % 3:] + self.rig.proxied[:i % 3], library, timeout_ms=PATIENT_MS)
+                   for i, library in enumerate(MIX)}
+        self.inject({"match": "txn", "delay": 0.04, "times": None})  # So a fast machine fits no more updates into a pause.
         competing = True
 
         def compete(library: str) -> None:
@@ -88,3 +93,6 @@ class Competition(Scenario):
                 competing = False
             list(callers)
         self.assertEqual(sorted(itertools.chain(*sums.values())), list(range(1, self.read("n") + 1)))
+        for library, own in sums.items():
+            gaps = [after - before for before, after in itertools.pairwise(sorted([0, *own, self.read("n")]))]
+            self.assertLess(max(gaps), 400, f"the others' updates have starved {library}")
