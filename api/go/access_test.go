@@ -119,13 +119,14 @@ func TestUnusableTLSSettings(t *testing.T) {
 	rejects(&tls.Config{Certificates: []tls.Certificate{pair}}, "Certificates[0]: the key does not match")
 
 	t.Setenv("SSL_CERT_DIR", "")
-	for _, variable := range []string{"SSL_CERT_FILE", "RAFTD_TLS_CA"} {
-		for _, path := range []string{r.CA + ".missing", "go.mod"} {
-			t.Setenv(variable, path)
-			rejects(nil, variable+"="+path)
-		}
+	t.Setenv("SSL_CERT_FILE", "stale.pem") // The system's directories still count.
+	_, err = connect(t, Config{URLs: r.URLs}).Put(ctx, "k", 1)
+	wantDetail(t, wantError(t, err, "bad_certificate", ErrRejected), "SSL_CERT_FILE=stale.pem")
+	for _, path := range []string{r.CA + ".missing", "go.mod"} {
+		t.Setenv("RAFTD_TLS_CA", path)
+		rejects(nil, "RAFTD_TLS_CA="+path)
 	}
-	t.Setenv("RAFTD_TLS_CA", r.CA) // This makes SSL_CERT_FILE needless.
+	t.Setenv("RAFTD_TLS_CA", r.CA)
 	add(t, connect(t, Config{URLs: r.URLs}), "n")
 }
 

@@ -40,12 +40,8 @@ func (c Config) resolveTLS(urls []*url.URL) (config *tls.Config, origin string, 
 		}
 		err = appendAuthorities(config.RootCAs, "RAFTD_TLS_CA")
 		return config, describeVariable("RAFTD_TLS_CA") + describeSystemStore(), err
-	case os.Getenv("SSL_CERT_FILE") != "" && os.Getenv("SSL_CERT_DIR") == "":
-		// Package x509 ignores an unusable file, which is right only beside
-		// another source.
-		err = appendAuthorities(x509.NewCertPool(), "SSL_CERT_FILE")
 	}
-	return config, describeSystemStore(), err
+	return config, describeSystemStore(), nil
 }
 
 func usesTLS(urls []*url.URL) bool {

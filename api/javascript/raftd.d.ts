@@ -13,7 +13,7 @@ declare global {
  * An invalid argument or an unknown option causes a `TypeError`, and a time that is out of range a `RangeError`.
  */
 export class Client {
-  /** Opens no connection. Throws if a URL needs TLS, and Node could not load `NODE_EXTRA_CA_CERTS`. */
+  /** Opens no connection. */
   constructor(options?: ClientOptions);
 
   /** Returns the value, or `undefined` if the key is absent. */

@@ -1,23 +1,10 @@
-// Checks and describes the TLS settings, which belong to Node or to the caller's `fetch`.
+// Describes the TLS settings, which belong to Node or to the caller's `fetch`.
 import { Rejected, Unavailable } from "./errors.js";
 import { Failure, findCause } from "./failure.js";
 import { loadNodeModule, readEnvironment } from "./platform.js";
 
 const VARIABLE = "NODE_EXTRA_CA_CERTS";
 const CERTIFICATE_CODES = /CERT|UNABLE_TO_VERIFY|INVALID_CA|INVALID_PURPOSE|UNKNOWN_CA/;
-
-/** Throws if Node has no authority from the file that the environment names. Node itself only warns. */
-export function checkAuthorities() {
-  const file = readEnvironment(VARIABLE);
-  if (!file || loadNodeModule("node:tls")?.getCACertificates?.("extra").length !== 0) return;
-  let reason = "the file has no certificate, or the variable was set after Node had started";
-  try {
-    loadNodeModule("node:fs").readFileSync(file);
-  } catch (/** @type {any} */ error) {
-    reason = error.message;
-  }
-  throw new TypeError(`cannot load ${VARIABLE}=${file}: ${reason}`);
-}
 
 /**
  * Classifies an exception of `fetch`. Returns undefined unless a certificate or a TLS setting has caused it.
@@ -39,5 +26,21 @@ export function classifyTlsError(url, thrown, isOwnFetch) {
 function describeAuthorities(isOwnFetch) {
   if (isOwnFetch) return "the option fetch";
   const file = readEnvironment(VARIABLE);
-  return file ? `${VARIABLE}=${file} and Node's store` : `Node's store, since ${VARIABLE} is not set`;
+  if (!file) return `Node's store, since ${VARIABLE} is not set`;
+  const fault = findLoadFault(file);
+  return fault ? `Node's store, since it cannot load ${VARIABLE}=${file}: ${fault}` : `${VARIABLE}=${file} and Node's store`;
+}
+
+/**
+ * Returns why Node has no authority from the file that the environment names, if so. Node itself only warns.
+ * @param {string} file @returns {string | undefined}
+ */
+function findLoadFault(file) {
+  if (loadNodeModule("node:tls")?.getCACertificates?.("extra").length !== 0) return undefined;
+  try {
+    loadNodeModule("node:fs").readFileSync(file);
+  } catch (/** @type {any} */ error) {
+    return error.message;
+  }
+  return "the file has no certificate, or the variable was set after Node had started";
 }

@@ -12,7 +12,7 @@ import { IS_BROWSER, makeRandomId, readEnvironment, startStopwatch } from "./pla
 import { Queues } from "./queue.js";
 import { Retry } from "./retry.js";
 import { Scope, sleep } from "./scope.js";
-import { checkAuthorities, classifyTlsError } from "./tls.js";
+import { classifyTlsError } from "./tls.js";
 import { estimateUploadMs, makePlace, makeWindow } from "./window.js";
 
 /** @typedef {import("./queue.js").Ticket} Ticket */
@@ -73,7 +73,6 @@ export class Transport {
     this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.closed = closed;
     this.monitor = new Monitor(this.nodes.urls, (url, signal) => this.#fetchHealth(url, signal));
-    if (!this.#fetch && this.nodes.urls.some((url) => url.startsWith("https:"))) checkAuthorities();
     trackConnections(this.nodes.urls);
   }
 
@@ -210,7 +209,7 @@ export class Transport {
         await retry.advance(failure, signal);
         if (!place) continue;
         this.#window.leave(place); // Each attempt joins the end of the queue, so that other writes pass one that keeps failing.
-        if (!((await this.#window.wait(place, retry.leftMs, signal)) && retry.leftMs > 0)) throw failure.error;
+        if (!((await this.#window.wait(place, retry.leftMs, signal)) && retry.leftMs > 0)) throw retry.cause;
       }
     }
   }

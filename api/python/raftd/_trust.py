@@ -38,12 +38,11 @@ class Trust:
 
     def _create_context(self) -> ssl.SSLContext:
         context = ssl.create_default_context()
-        name = next(iter(self._variables), None)
-        if name in ("RAFTD_TLS_CA", "SSL_CERT_FILE"):  # OpenSSL ignores an unusable SSL_CERT_FILE, which is right only beside another source.
+        if path := self._variables.get("RAFTD_TLS_CA"):
             try:
-                context.load_verify_locations(self._variables[name])
+                context.load_verify_locations(path)
             except OSError as error:
-                raise UnusableSettings("bad_certificate", f"cannot load {name}={self._variables[name]}: {error}") from error
+                raise UnusableSettings("bad_certificate", f"cannot load RAFTD_TLS_CA={path}: {error}") from error
         return context
 
     def explain(self, error: ssl.SSLCertVerificationError) -> str:

@@ -73,6 +73,22 @@ class LargeWrites(Scenario):
         self.rig.clear()
         self.assert_applied_once("failing", failing)
 
+    def test_short_call_has_time_for_another_attempt_after_a_silent_one(self) -> None:
+        self.rig.fault(match="silent", hold=True, forward=False, times=None)
+
+        def count_attempts() -> int:
+            self.rig.forget_requests()
+            self.fails(self.start_write("silent", HALF, timeout_ms=3000), "UnknownOutcome")
+            return len(self.rig.requests("silent"))
+        wait_for(lambda: count_attempts() > 1, "a write is sent again")  # A busy machine may use up the time of some.
+
+    def test_timeout_in_the_queue_names_the_error_of_a_node_rather_than_a_later_broken_connection(self) -> None:
+        self.inject(problem(503, "no_leader", match="displaced"), {"match": "displaced", "delay": 1, "forward": False, "times": None})
+        displaced = self.start_write("displaced", HALF, timeout_ms=4000)
+        self.wait_requests("displaced", 2)
+        self.start_pausing(2, HALF)
+        self.assertIn("no_leader", self.fails(displaced, "UnknownOutcome").message)
+
     def test_write_larger_than_the_window_is_sent_and_leaves_space(self) -> None:
         self.start_pausing(1, 3 * MB)
         self.assert_applied_once("passing", [self.start_write("passing", 20_000)])

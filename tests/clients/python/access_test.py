@@ -1,6 +1,5 @@
 """Tokens and TLS."""
 
-import itertools
 import os
 import ssl
 import tempfile
@@ -81,12 +80,14 @@ class TlsTest(ClientTest):
 
     def test_unusable_settings_fail_without_a_node(self):
         dead = dead_url().replace("http", "https")
-        for variable, path in itertools.product(("RAFTD_TLS_CA", "SSL_CERT_FILE"), (self.rig.ca + ".missing", os.devnull, __file__)):
-            with mock.patch.dict(os.environ, {"SSL_CERT_DIR": "", variable: path}):
-                self.assertIn(f"cannot load {variable}={path}", self.reject([dead, dead_url()]))
+        for path in self.rig.ca + ".missing", os.devnull, __file__:
+            with mock.patch.dict(os.environ, RAFTD_TLS_CA=path):
+                self.assertIn(f"cannot load RAFTD_TLS_CA={path}", self.reject([dead, dead_url()]))
         self.assertIn("cannot load the option ssl", self.reject(dead, ssl=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)))
-        with mock.patch.dict(os.environ, RAFTD_TLS_CA=self.rig.ca, SSL_CERT_FILE=os.devnull):
-            self.client(self.rig.urls).put("k", 1)
+
+    def test_stale_file_of_openssl_leaves_the_directories_of_the_system(self):
+        with mock.patch.dict(os.environ, SSL_CERT_DIR="", SSL_CERT_FILE="stale.pem"):
+            self.assertIn("come from SSL_CERT_FILE=stale.pem and the system's store", self.reject(self.rig.urls))
 
     def test_authority_without_key_usage(self):
         folder = self.make_folder()

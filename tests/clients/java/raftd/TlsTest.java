@@ -163,6 +163,16 @@ final class TlsTest extends ClientTestCase {
     }
 
     @Test
+    void storeWithoutItsPasswordIsNoOriginBesideTheVariable(@TempDir Path folder)
+            throws GeneralSecurityException, IOException {
+        String store = "javax.net.ssl.trustStore=" + writeTrustStore(folder);
+        Map<String, String> environment =
+                Map.of("RAFTD_URLS", startRelay("127.0.0.2"), "RAFTD_TLS_CA", rig.authority().toString());
+        assertContains(" alone, since " + store + " is empty, or lacks its password",
+                String.join("\n", ChildJvm.run(Defaults.class, environment, "-D" + store)));
+    }
+
+    @Test
     void unusableContextFailsAtOnce(@TempDir Path folder) throws GeneralSecurityException, IOException {
         KeyStore withoutPassword = KeyStore.getInstance(writeTrustStore(folder).toFile(), (char[]) null);
         SSLContext context = newContext(withoutPassword);

@@ -72,20 +72,18 @@ export const tests = {
     equal(await node.run(source, ""), "Node's store, since NODE_EXTRA_CA_CERTS is not set\nthe option fetch");
   }),
 
-  async "a client that needs the authorities of a bad file is not created"({ urls }) {
+  "a bad file of authorities is reported only if no other source helps": () => withTlsNode(async ({ url, ca }) => {
     const source = `
-      new Client({ urls: "https://127.0.0.1:1", fetch: () => {} });
-      try {
-        new Client({ urls: "https://127.0.0.1:1" });
-      } catch (error) {
-        console.log(String(error));
-      }`;
+      await db.get("k").catch((error) => console.log(error.code, error.detail.split("Node's store, since it ")[1]));
+      const { readFileSync } = await import("node:fs");
+      (await import("node:tls")).setDefaultCACertificates([readFileSync("${ca}")]);
+      await new Client().get("k");`;
     const cases = [["/no/such/file", "ENOENT"], [fileURLToPath(import.meta.url), "the file has no certificate"]];
     for (const [file, reason] of cases) {
-      const output = await runProgram(urls, source, { NODE_EXTRA_CA_CERTS: file }, /^(Warning: Ignoring extra certs.*\n)?$/);
-      check(output.startsWith(`TypeError: cannot load NODE_EXTRA_CA_CERTS=${file}: ${reason}`), output);
+      const output = await runProgram([url], source, { NODE_EXTRA_CA_CERTS: file }, /^(Warning: Ignoring extra certs.*\n)?$/);
+      check(output.startsWith(`bad_certificate cannot load NODE_EXTRA_CA_CERTS=${file}: ${reason}`), output);
     }
-  },
+  }),
 
   async "a fault in the settings of the caller's fetch ends a call, but settles no earlier attempt"({ connect }) {
     let attempts = 0;

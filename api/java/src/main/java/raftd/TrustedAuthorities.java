@@ -51,7 +51,11 @@ record TrustedAuthorities(SSLContext context, String origin) {
     /** Trusts the authorities in the PEM file of {@code RAFTD_TLS_CA}, and those of the JVM if it has any. */
     static TrustedAuthorities ofVariable(Path pem) {
         String source = "RAFTD_TLS_CA=" + pem;
-        return new TrustedAuthorities(newContext(pem, source, listDefaults()), source + " and " + describeDefaults());
+        List<Certificate> defaults = listDefaults();
+        String others = defaults.isEmpty()
+                ? " alone, since " + describeDefaults() + " is empty, or lacks its password"
+                : " and " + describeDefaults();
+        return new TrustedAuthorities(newContext(pem, source, defaults), source + others);
     }
 
     /** Returns the JVM's default context. */
