@@ -116,7 +116,8 @@ START_TEST(each_routes_parameters_are_described_and_no_others) {
         {"pretty", PARAMETER_PRETTY},       {"prefix", PARAMETER_KEYS},       {"all", PARAMETER_KEYS},
         {"after", PARAMETER_KEYS},          {"after_base64", PARAMETER_KEYS}, {"watch", PARAMETER_KEYS},
         {"meta", PARAMETER_KEYS},           {"ttl", PARAMETER_KEYS},          {"whole", PARAMETER_KEYS},
-        {"first", PARAMETER_KEYS},          {"history", PARAMETER_KEYS}};
+        {"first", PARAMETER_KEYS},          {"history", PARAMETER_KEYS},      {"keys", PARAMETER_KEYS},
+        {"usage", PARAMETER_KEYS},          {"cursor", PARAMETER_KEYS}};
     cJSON *root = description();
     for (size_t i = 0; i < route_count; i++) {
         unsigned described = 0;

@@ -232,7 +232,8 @@ START_TEST(released_levels_keep_their_commands) {
         if (kind->level != (uint32_t)_i) {
             continue;
         }
-        uint32_t left = kind->form.members & ~(FORM_MEMBER(UNTYPED) | FORM_MEMBER(UNLESS_TTL)); /* Ignored below level 8. */
+        const uint32_t ignored_below_level_8 = FORM_MEMBER(UNTYPED) | FORM_MEMBER(UNLESS_TTL) | FORM_MEMBER(KEEP_TTL);
+        uint32_t left = kind->form.members & ~ignored_below_level_8;
         strcat(text, kind->form.name);
         for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
             char literal[16];
