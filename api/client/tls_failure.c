@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* libcurl's text does not say that a certificate has expired. */
+/* libcurl's text does not mention that a certificate has expired. */
 static bool has_expired(CURL *easy, CURLcode code) {
     long verified = 0;
     curl_easy_getinfo(easy, CURLINFO_SSL_VERIFYRESULT, &verified);

@@ -42,19 +42,22 @@ static bool fail_to_read(const struct walk *walk) {
 
 /* -- Files -- */
 
+/* A regular file yields less than a page only at its end, which saves a small file the second read. */
 static bool read_content(struct walk *walk, int file, struct json_span *out_content) {
     struct entry_bytes *content = &walk->content;
     size_t size = 0;
-    for (ssize_t count = 1; count > 0; size += (size_t)count) {
-        if (size > walk->reader->file_max) {
-            return fail_at(walk, 0, "the file is too large for a value (--max-command-bytes), with sync as with import");
-        }
+    ssize_t count;
+    do {
         content->data = memory_grow(content->data, &content->capacity, size + READ_BYTES_MIN, 1);
         count = read(file, content->data + size, content->capacity - size);
         if (count < 0) {
             return fail_to_read(walk);
         }
-    }
+        size += (size_t)count;
+        if (size > walk->reader->file_max) {
+            return fail_at(walk, 0, "the file is too large for a value (--max-command-bytes), with sync as with import");
+        }
+    } while (count > 0 && size >= READ_BYTES_MIN);
     *out_content = (struct json_span){content->data, size};
     return true;
 }
