@@ -34,13 +34,13 @@ class GuideTest(ClusterTest):
 
     def run_script(self, script):
         result = subprocess.run(["sh", "-ec", script], env=self.environment, cwd=self.folder, stdin=subprocess.DEVNULL, capture_output=True,
-                                text=True, timeout=DEADLINE, check=False)
+                                text=True, timeout=DEADLINE, check=False, start_new_session=True)
         self.assertEqual(result.returncode, 0, (script, result.stderr))
         return result.stdout.splitlines()
 
     def start_script(self, script):
         process = subprocess.Popen(["sh", "-c", "exec " + script.replace("/etc/nginx/conf.d/", "")], env=self.environment, cwd=self.folder,
-                                   stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                                   stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
         self.addCleanup(process.wait)
         self.addCleanup(process.terminate)
 

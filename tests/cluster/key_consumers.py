@@ -28,7 +28,7 @@ class ConsumerTest(ClusterTest):
 
     def ctl(self, *arguments: str, code: int = DONE, given: bytes = b"", within: Sequence[str] = ()) -> subprocess.CompletedProcess[bytes]:
         ran = subprocess.run([*within, RAFTCTL, *arguments], input=given, capture_output=True, cwd=self.folder, env=self.environment,
-                             timeout=2 * DEADLINE, check=False)
+                             timeout=2 * DEADLINE, check=False, start_new_session=True)
         self.assertEqual(ran.returncode, code, ran)
         return ran
 

@@ -17,7 +17,8 @@ def ctl(*arguments, endpoints=None, given=None, environment=None, code=DONE):
     if endpoints is not None:
         surroundings["RAFTCTL_ENDPOINTS"] = endpoints
     taken = {"stdin": given} if isinstance(given, int) else {"input": given}
-    ran = subprocess.run([RAFTCTL, *arguments], **taken, capture_output=True, text=True, timeout=60, check=False,
+    # If lock or exec shared the tests' process group, the kernel would thaw their frozen nodes whenever its command ends.
+    ran = subprocess.run([RAFTCTL, *arguments], **taken, capture_output=True, text=True, timeout=60, check=False, start_new_session=True,
                          env={**surroundings, **(environment or {})})
     assert ran.returncode == code, f"{arguments}: {ran.returncode} instead of {code}: {ran.stdout}{ran.stderr}"
     return ran.stdout, ran.stderr

@@ -143,7 +143,8 @@ class Acquisition(LeaseScenario):
         busy = subprocess.run([*command, "--timeout", "0s", "--", "true"], capture_output=True, text=True, check=False, timeout=PROGRAM_DEADLINE)
         self.assertEqual((busy.returncode, self.read("l")["id"] in busy.stderr), (4, True), busy.stderr)
         lock.call("close")
-        with subprocess.Popen([*command, "--", "sh", "-c", "echo $RAFTCTL_LOCK_TOKEN; cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+        with subprocess.Popen([*command, "--", "sh", "-c", "echo $RAFTCTL_LOCK_TOKEN; cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              start_new_session=True) as holder:
             self.assertGreater(int(holder.stdout.readline()), lock.result())
             self.fails(self.db.start("lock", key="l", wait_ms=0), "Conflict", "locked")
 
