@@ -79,7 +79,7 @@ class SnapshotTest(ClusterTest):
             self.assertEqual(contents(node), before)
 
     def test_what_was_cut_is_410_with_the_first_index(self):
-        node = self.cluster(1, extra=["--snapshot-entries", "100"]).start().nodes[0]
+        node = self.cluster(1, extra=["--snapshot-entries", "100", "--history-bytes", "0"]).start().nodes[0]
         put_many(node, 0, 1000)
 
         def cut():
