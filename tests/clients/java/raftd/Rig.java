@@ -18,8 +18,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
@@ -32,15 +30,10 @@ final class Rig implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** A request that a proxy has received. The names of its headers are in lower case. */
-    record Received(String method, String path, Map<String, String> headers, String body, double time, int port,
-            int node) {
+    record Received(String method, String path, Map<String, String> parameters, Map<String, String> headers,
+            String body, double time, int port, int node) {
         String header(String name) {
             return headers.getOrDefault(name, "");
-        }
-
-        String parameter(String name) {
-            Matcher parameter = Pattern.compile("[?&]" + name + "=([^&]*)").matcher(path);
-            return parameter.find() ? parameter.group(1) : "";
         }
     }
 

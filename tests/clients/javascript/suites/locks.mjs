@@ -1,4 +1,4 @@
-import { LockLost, Rejected } from "../support.mjs";
+import { LockLost, Rejected, UnknownOutcome } from "../support.mjs";
 import { check, equal, hold, mustNotRun, rejects, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1 };
@@ -58,7 +58,7 @@ export const tests = {
   async "an interrupted acquisition is released"({ db, direct, rig }) {
     await rig("fault", { match: "absent", stall_after: 0, times: null });
     const controller = new AbortController();
-    const ended = rejects(db.lock("l", mustNotRun, { ...LONG, signal: controller.signal }), DOMException);
+    const ended = rejects(db.lock("l", mustNotRun, { ...LONG, signal: controller.signal }), UnknownOutcome);
     await waitFor(() => direct.get("l"));
     controller.abort();
     await ended;
