@@ -160,8 +160,8 @@ void files_turn(struct access *access, size_t at) {
 
 /* -- The outcome -- */
 
-/* Returns true if a committed configuration has listed the host's disk as removed. Any member may have withdrawn its
- * revocations then. */
+/* Returns true if a committed configuration has removed the host's disk. Any member may have withdrawn its revocations
+ * then. */
 static bool was_removed(const struct access *access, size_t at) {
     return strcmp(access->removed[at], access->hosts[at].incarnation) == 0;
 }

@@ -118,6 +118,14 @@ static void record_removals(struct access *access, struct json_span configuratio
             memcpy(access->removed[removed->id - 1], removed->incarnation, sizeof removed->incarnation);
         }
     }
+    /* A node whose addition has failed leaves the members too, but is not listed as removed. */
+    for (size_t i = 0; i < access->cluster->count; i++) {
+        const struct members_member *member = members_find(&members, i + 1);
+        if (member == nullptr && access->listed[i][0] != '\0') {
+            memcpy(access->removed[i], access->listed[i], sizeof access->listed[i]);
+        }
+        (void)snprintf(access->listed[i], sizeof access->listed[i], "%s", member != nullptr ? member->incarnation : "");
+    }
 }
 
 void access_model_advance(struct access *access) {

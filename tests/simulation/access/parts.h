@@ -121,6 +121,7 @@ struct access {
     size_t written_count;
     size_t written_capacity;
     char removed[CLUSTER_MAX][STORAGE_INCARNATION_SIZE + 1]; /* The last disk of each node that was removed. */
+    char listed[CLUSTER_MAX][STORAGE_INCARNATION_SIZE + 1];  /* Its disk in the last configuration; "": no member. */
 };
 
 static inline uint64_t access_pick(struct access *access, uint64_t bound) {
