@@ -10,7 +10,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import ClusterTest, wait_for
-from raftctl import UNKNOWN, ctl, url
+from raftctl import FAILED, UNKNOWN, ctl, url
 
 VALUE = "x" * 900_000
 PIECES = 100
@@ -101,6 +101,15 @@ class TricklingLink(SlowLink):
                 time.sleep(PAUSE_S)
 
 
+class LateLink(SlowLink):
+    """Lets the holder of a lock rewrite its key before each command."""
+
+    def do_POST(self):
+        if self.path.startswith("/v1/propose"):
+            self.server.node.propose({"op": "set", "key": "a", "value": "holder", "ttl_ms": 600_000})
+        self.forward()
+
+
 class SlowLinkTest(ClusterTest):
     def setUp(self):
         self.node = self.cluster(1).start().nodes[0]
@@ -147,6 +156,10 @@ class SlowLinkTest(ClusterTest):
         self.addCleanup(link.thawed.set)
         self.assertTrue(ctl("get", "--prefix", "a", endpoints=link.url)[0] == f"a\n{VALUE}\n")
         self.assertEqual(link.transfers, ["GET", "GET"])
+
+    def test_a_break_that_comes_after_a_rewrite_fails(self):
+        ctl("put", "a", "holder", "--ttl", "10m", endpoints=url(self.node))
+        self.assertIn("was not broken", ctl("lock", "--break", "a", endpoints=self.open_link(LateLink).url, code=FAILED)[1])
 
     def test_a_renewal_is_retried_although_its_response_trickles(self):
         link = self.open_link(TricklingLink)

@@ -61,8 +61,7 @@ static const struct raftclient_answer *read_lock(struct broken_lock *lock) {
     return response;
 }
 
-/* Replaces the value. If the lock has changed hands since it was read, that holder has ended, and the next one is spared.
- * Returns the client's response. */
+/* Replaces the value, unless the key has changed since it was read. Returns the client's response. */
 static const struct raftclient_answer *mark_broken(const struct broken_lock *lock) {
     struct json_writer command = {};
     begin_request(lock, "set", &command);
@@ -130,6 +129,11 @@ int lock_break_run(struct ctl *ctl) {
     interrupt_release();
     if (code != CTL_DONE) {
         return code;
+    }
+    if (response->result != nullptr &&
+        !json_member_true((struct json_span){response->result, response->result_size}, "done")) {
+        return ctl_fail("the lock '%s' has changed meanwhile, and was not broken; check its holder, and try again",
+                        lock.name);
     }
     ctl->changed = true;
     ctl_note("the holder was %s; its time runs out within %" PRIu64 " s", lock.holder, lock.left_s);
