@@ -229,14 +229,15 @@ class BreakTest(LockCase):
         return holder
 
     def break_while_another_waits(self, disturb):
+        """The waiter and the test look for the holder at the same moment, so they take shared locks."""
         self.start_cluster()
         holder = self.start_holder("6s")
-        waiter = self.start_lock("--", "flock", "--nonblock", "alone", "true")
+        waiter = self.start_lock("--", "flock", "--shared", "--nonblock", "alone", "true")
         disturb(self.nodes.leader())
         output, errors = self.assert_exits(self.start_lock("--break"), DONE)
         self.assertEqual(output, "OK\n")
         self.assertIn(f'"pid":{holder.pid},', errors)
-        self.assertEqual(subprocess.run(["flock", "--nonblock", "alone", "true"], cwd=self.work_dir, check=False).returncode, 0)
+        self.assertEqual(subprocess.run(["flock", "--shared", "--nonblock", "alone", "true"], cwd=self.work_dir, check=False).returncode, 0)
         self.assertIn("is lost", self.assert_exits(holder, UNKNOWN)[1])
         self.assert_exits(waiter, DONE)
 
