@@ -246,8 +246,16 @@ class FleetTest(unittest.TestCase):
         wait_for(lambda: sorted(self.list_voters().values()) == sorted(urls), f"the voters are {urls}", 60)
         wait_for(lambda: self.desk.succeeds("\n".join(f"raftd health --ready {url}" for url in urls)), "all voters are ready", 60)
 
+    def wait_for_success(self, computer: Computer, commands: str) -> None:
+        def succeed() -> bool:
+            result = computer.attempt(commands)
+            if result.status != 0:
+                raise ValueError(result.output)  # wait_for reports the last one.
+            return True
+        wait_for(succeed, f"{commands} succeeds", 60)
+
     def wait_for_output(self, computer, commands, text):
-        """Returns the commands' first output that contains the text."""
+        """Returns the commands' first output that contains the text, even within an error message."""
         def find_text():
             output = computer.attempt(commands).output
             if text not in output:

@@ -73,7 +73,7 @@ class InterruptionsTest(FleetTest):
 
         def prepare():
             node3.run("systemctl stop raftd")
-            self.wait_for_output(self.desk, "raftctl put color blue", "OK")
+            self.wait_for_success(self.desk, "raftctl put color blue")
         self.interrupt_everywhere(node3, "join --yes", prepare, self.wait_for_health)
         self.assert_nothing_lost()
 
@@ -81,7 +81,7 @@ class InterruptionsTest(FleetTest):
         _, _, node3 = self.create_cluster()
         node3.run("sed -i.old 's/^peer .*/peer a-token-that-no-node-knows/' /etc/raftd/tokens")
         node3.lose_disk()
-        self.wait_for_output(self.desk, "raftctl put color blue", "OK")
+        self.wait_for_success(self.desk, "raftctl put color blue")
         result = node3.attempt("raftd-node join")
         self.assertIn("no progress for 30 s", result.output)
         self.assertEqual(result.status, 1)

@@ -180,7 +180,7 @@ class MistakesTest(FleetTest):
         """Node 3 has node 1 in RAFTD_JOIN."""
         node1, _, node3 = self.create_idle_cluster(*HOSTS)
         node1.run("raftctl members remove 3")
-        self.wait_for_output(node1, "raftctl --endpoints https://node1:8001 put color red", "OK")
+        self.wait_for_success(node1, "raftctl --endpoints https://node1:8001 put color red")
         node3.run("raftd-node reset --yes")
         self.make_bundles("--install")
         self.wait_for_output(node3, "raftd health --ready https://localhost:8001", "members add")

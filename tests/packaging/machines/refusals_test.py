@@ -64,7 +64,7 @@ class RefusalsTest(FleetTest):
     def check_grace_of_join(self, stopped):
         """A wrong token keeps the node from being ready. The command's first pause corrects it, and lasts until the node is ready."""
         stopped.run("sed -i.old 's/^peer .*/peer a-token-that-no-node-knows/' /etc/raftd/tokens; systemctl start raftd")
-        self.wait_for_output(self.desk, "raftd health --ready https://node2:8001 && raftd health --ready https://node3:8001 && echo both", "both")
+        self.wait_for_success(self.desk, "raftd health --ready https://node2:8001 && raftd health --ready https://node3:8001")
         self.assert_refuses(stopped, "raftd-node join", "This node is not ready.*--yes")
         pid = stopped.get_pid()
         self.assertIn("ready member already", stopped.run("""sleep() {
@@ -180,10 +180,10 @@ class RefusalsTest(FleetTest):
         def check_refusal(voters):
             node1.run("sed -i.old s/.*/a-token-of-node-two/ /etc/raftd/admin.token")
             self.wait_for_output(node1, "raftctl --endpoints https://node1:8001 members", "the token is unknown")
-            self.wait_for_output(node1, "raftctl --endpoints https://node2:8001 put color blue", "OK")
+            self.wait_for_success(node1, "raftctl --endpoints https://node2:8001 put color blue")
             self.assert_refuses(node1, "raftd-node join --yes", f"only 1 of {voters} voters are ready without this node")
             node1.run("mv /etc/raftd/admin.token.old /etc/raftd/admin.token")
-            self.wait_for_output(node1, "raftctl --endpoints https://node1:8001 members", "voter")
+            self.wait_for_success(node1, "raftctl --endpoints https://node1:8001 members")
         check_refusal(3)
         node1.run("raftctl members remove 3")
         wait_for(lambda: "voter 3 " not in node2.run("raftd probe https://node2:8001"), "node 2 has the new list of voters")

@@ -80,7 +80,7 @@ class RollingUpgradeTest(ReleasedTest):
         self.machines["node1"].run("raftd-node create")
         self.writer = Writer(self.desk)
         shop = self.desk.run("raftd-bundle --token write shop --install 2>/dev/null")
-        self.wait_for_output(self.desk, f"RAFTCTL_TOKEN_FILE=<(echo {shop}) raftctl --endpoints https://node3:8001 put color blue", "OK")
+        self.wait_for_success(self.desk, f"RAFTCTL_TOKEN_FILE=<(echo {shop}) raftctl --endpoints https://node3:8001 put color blue")
         self.upgrade("node1")
         self.assertEqual(self.desk.run("sed -i '/ shop$/d' tokens; raftd-bundle --install").count("revocations are not committed"), 1)
 
