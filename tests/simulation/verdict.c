@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -160,7 +161,7 @@ static void judge(int status) {
         shared->end = SIMULATION_CLEAN;
     } else if (WIFEXITED(status) && shared->end == (enum simulation_end)WEXITSTATUS(status)) {
         return;
-    } else if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM) {
+    } else if (WIFSIGNALED(status) && (WTERMSIG(status) == SIGPROF || WTERMSIG(status) == SIGALRM)) {
         shared->end = SIMULATION_LIVENESS;
         snprintf(shared->where, sizeof shared->where, "hangs");
         snprintf(shared->what, sizeof shared->what, "it does not come to an end within %d s", HANGS_SECONDS);
@@ -192,7 +193,9 @@ void verdict_run(const struct simulation_options *options, struct verdict *out_v
     const bool has_directory = options->restores && mkdtemp(directory) != NULL;
     pid_t child = fork();
     if (child == 0) {
-        alarm(HANGS_SECONDS);
+        /* A seed only computes, so its limit is on CPU time, whatever share of a core it gets. Restores can also block. */
+        const struct itimerval limit = {.it_value.tv_sec = HANGS_SECONDS};
+        ck_assert(setitimer(options->restores ? ITIMER_REAL : ITIMER_PROF, &limit, nullptr) == 0);
         if (options->restores) {
             ck_assert(has_directory && chdir(directory) == 0);
             starts_run(options);
