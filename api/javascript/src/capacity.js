@@ -29,6 +29,11 @@ export function getLargeWriteLimit() {
   return Math.max(getCallLimit() - 1, 1);
 }
 
+/** Returns how many of a client's waiters for one lock may wait at the cluster. Each counts as a stream. */
+export function getWaiterLimit() {
+  return IS_BROWSER ? 1 : CALLS_MAX;
+}
+
 /**
  * Counts a stream until its signal aborts.
  * @param {AbortSignal} signal

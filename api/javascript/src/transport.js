@@ -1,6 +1,6 @@
 // Sends commands and queries to a cluster, and remembers its ID and the highest index seen.
 import { checkDuration, makeHeaders, parseUrls } from "./arguments.js";
-import { getCallLimit, getLargeWriteLimit, OVERFLOW_AFTER, OVERFLOW_MAX, RECONNECT_TURN_MS, RECONNECTS_MAX } from "./capacity.js";
+import { getCallLimit, getLargeWriteLimit, getWaiterLimit, OVERFLOW_AFTER, OVERFLOW_MAX, RECONNECT_TURN_MS, RECONNECTS_MAX } from "./capacity.js";
 import { retireConnections, trackConnections } from "./connections.js";
 import { makeHttp1Option } from "./dispatcher.js";
 import { Rejected, ResultOmitted, Unavailable, UnknownOutcome } from "./errors.js";
@@ -19,7 +19,8 @@ import { estimateUploadMs, makePlace, makeWindow } from "./window.js";
 /**
  * @typedef {object} InternalOptions
  * @property {Retry} [retry] Replaces the usual attempts and the timeout.
- * @property {"renewal" | "release"} [role] A renewal is never queued. A release works while the client closes.
+ * @property {"renewal" | "release" | "wait"} [role] A renewal or a wait is never queued. A release works while the client closes.
+ * @property {number} [conditionWaitMs] How long the leader lets a write wait for its condition.
  * @property {AbortSignal} [sameCluster] The transport's `sameCluster` at an earlier call that this one depends on.
  */
 /** @typedef {import("../raftd.js").ReadOptions & import("../raftd.js").WriteOptions & InternalOptions} Options */
@@ -62,6 +63,8 @@ export class Transport {
   #reconnects = new Queues(() => RECONNECTS_MAX);
   /** Locks and updates that have met a conflict, by their keys. */
   contenders = new Queues(() => 1);
+  /** The waiters of each lock, which have a connection each. */
+  waiters = new Queues(getWaiterLimit);
   /** @type {Map<string, {turns: Queues, response?: Success}>} The last reads of `waitFor` that are in progress, by their queries. */
   lastReads = new Map();
 
@@ -111,7 +114,8 @@ export class Transport {
 
   /** @param {string} path @param {unknown} message @param {Options} options */
   async post(path, message, options) {
-    return this.#call({ path, body: encode(message), headers: { "Content-Type": "application/json" } }, options);
+    const parameters = options.conditionWaitMs === undefined ? undefined : { wait: `${options.conditionWaitMs}ms` };
+    return this.#call({ path, parameters, body: encode(message), headers: { "Content-Type": "application/json" } }, options);
   }
 
   /**
@@ -132,7 +136,8 @@ export class Transport {
     const call = { request, race, awaited: undefined, isQuery, isHedged: false, isOverdue: false, isUnknown: false };
     let outcome;
     try {
-      if (options.role !== "renewal" && !((await this.#waitForAdmission(ticket, place, retry, race.retries.signal)) && retry.leftMs > 0)) {
+      const isQueued = options.role !== "renewal" && options.role !== "wait";
+      if (isQueued && !((await this.#waitForAdmission(ticket, place, retry, race.retries.signal)) && retry.leftMs > 0)) {
         throw new Unavailable("timeout", "the call has timed out behind other calls of this client");
       }
       outcome = await race.run(() => this.#repeat(call, retry, place), () => this.#hedge(call, retry), retry.chooseHedgeDelayMs());
