@@ -4,12 +4,14 @@
 if (!JSON.rawJSON || !Uint8Array.prototype.toHex) throw new Error("raftd-client needs Node.js 26, or a current browser");
 
 const JSON_TYPES = ["Null", "Boolean", "Number", "BigInt", "String", "Array", "Object"];
+const PLAIN_LEVELS_MAX = 64; // A deeper value may be circular.
 
 /**
  * Returns a value as JSON. Throws where `JSON.stringify` would silently lose data, but also omits members that are undefined.
  * @param {unknown} root
  */
 export function encode(root) {
+  if (isPlainJson(root, 0)) return JSON.stringify(root); // A replacer is several times as slow.
   return JSON.stringify(checkDefined(root), function (name, value) {
     if (value === undefined && !Array.isArray(this)) return value;
     if (typeof value === "bigint") return JSON.rawJSON(String(value));
@@ -25,11 +27,51 @@ export function encode(root) {
  * @param {string} text @param {(digits: string) => bigint} parseInteger @returns {any}
  */
 export function decode(text, parseInteger = BigInt) {
-  if (!/(?:^|[^\w".])\d{16}/.test(text)) return JSON.parse(text);
+  const parsed = JSON.parse(text); // A reviver is several times as slow.
+  if (!hasLargeNumber(parsed) || !/(?:^|[^\w".])\d{16}/.test(text)) return parsed;
   return JSON.parse(text, (_, value, { source }) => {
     const isInexact = typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER;
     return isInexact && /^-?\d+$/.test(source) ? parseInteger(source) : value;
   });
+}
+
+/**
+ * Returns true if no part of a value needs the checks and replacements of `encode`.
+ * @param {any} value @param {number} level @returns {boolean}
+ */
+function isPlainJson(value, level) {
+  if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  if (typeof value !== "object" || value === null) return typeof value === "string" || typeof value === "boolean" || value === null;
+  if (value.toJSON) return value.toJSON === Date.prototype.toJSON && Number.isFinite(Number(value));
+  if (level === PLAIN_LEVELS_MAX) return false;
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) if (!isPlainJson(value[i], level + 1)) return false;
+    return true;
+  }
+  if (Object.prototype.toString.call(value) !== "[object Object]") return false;
+  for (const name in value) {
+    const member = value[name];
+    if (member !== undefined && !isPlainJson(member, level + 1)) return false;
+  }
+  return true;
+}
+
+/**
+ * Returns true if parsed JSON has a number that may be a rounded integer. Any depth is allowed, as in `JSON.parse`.
+ * @param {unknown} root
+ */
+function hasLargeNumber(root) {
+  /** @type {object[]} */
+  const pending = [[root]];
+  for (let container; (container = pending.pop()); ) {
+    const members = Array.isArray(container) ? container : Object.values(container);
+    for (let i = 0; i < members.length; i++) {
+      const member = members[i];
+      if (typeof member === "number" && Math.abs(member) > Number.MAX_SAFE_INTEGER) return true;
+      if (typeof member === "object" && member !== null) pending.push(member);
+    }
+  }
+  return false;
 }
 
 /** @param {unknown} value */

@@ -2,7 +2,7 @@
 import { checkDuration, makeHeaders, parseUrls } from "./arguments.js";
 import { getCallLimit, getLargeWriteLimit, getWaiterLimit, OVERFLOW_AFTER, OVERFLOW_MAX, RECONNECT_TURN_MS, RECONNECTS_MAX } from "./capacity.js";
 import { retireConnections, trackConnections } from "./connections.js";
-import { makeHttp1Option } from "./dispatcher.js";
+import { canBypassFetch, DirectResponse, makeHttp1Option, postDirectly } from "./dispatcher.js";
 import { Rejected, ResultOmitted, Unavailable, UnknownOutcome } from "./errors.js";
 import { classifyException, classifyProblem } from "./failure.js";
 import { Race } from "./hedge.js";
@@ -15,6 +15,7 @@ import { Scope, sleep } from "./scope.js";
 import { classifyTlsError } from "./tls.js";
 import { estimateUploadMs, makePlace, makeWindow } from "./window.js";
 
+/** @typedef {import("./dispatcher.js").Message} Message */
 /** @typedef {import("./queue.js").Ticket} Ticket */
 /**
  * @typedef {object} InternalOptions
@@ -51,6 +52,7 @@ import { estimateUploadMs, makePlace, makeWindow } from "./window.js";
 const DEFAULT_URLS = "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003";
 const DEFAULT_TIMEOUT_MS = 30_000;
 const WRITE_TIMEOUT_MAX_MS = 600_000; // Idempotency keys expire, and a later retry would be applied again.
+const ENDED = new DOMException("the call has ended", "AbortError"); // The default reason is slow to create.
 
 export class Transport {
   #fetch;
@@ -71,7 +73,7 @@ export class Transport {
   /** @param {import("../raftd.js").ClientOptions} options @param {AbortSignal} closed Aborts when the client closes. */
   constructor(options, closed) {
     this.#fetch = options.fetch === globalThis.fetch ? undefined : options.fetch;
-    this.#headers = makeHeaders(options.headers, options.token, readEnvironment("RAFTD_TOKEN"));
+    this.#headers = Object.fromEntries(makeHeaders(options.headers, options.token, readEnvironment("RAFTD_TOKEN")));
     this.nodes = { urls: parseUrls(options.urls ?? readEnvironment("RAFTD_URLS") ?? DEFAULT_URLS), preferred: 0 };
     this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.closed = closed;
@@ -148,7 +150,7 @@ export class Transport {
       this.#largeWrites.leave(ticket);
       this.#overflow.leave(ticket);
       if (place) this.#window.leave(place);
-      race.attempts.abort();
+      race.attempts.abort(ENDED);
     }
     if (outcome instanceof Rejected) throw outcome;
     return outcome;
@@ -278,7 +280,7 @@ export class Transport {
       if (!signal.aborted) this.recordIndex(index); // Otherwise it may be an index of the former cluster.
       return { index, term, result: isOmitted ? undefined : result, ageMs, text };
     } finally {
-      attempt.abort();
+      attempt.abort(ENDED);
     }
   }
 
@@ -294,13 +296,13 @@ export class Transport {
    */
   async open(request, retry, signal, timeoutMs = retry.attemptMs) {
     const cluster = this.#cluster;
-    const headers = new Headers(this.#headers);
-    for (const [name, value] of Object.entries(request.headers)) headers.set(name, value);
-    if (cluster.id) headers.set("Raft-Cluster", cluster.id);
+    const headers = { ...this.#headers };
+    for (const [name, value] of Object.entries(request.headers)) headers[name.toLowerCase()] = value.trim();
+    if (cluster.id) headers["raft-cluster"] = cluster.id;
     const parameters = new URLSearchParams(request.parameters);
     if (!request.omitsTimeout) parameters.set("timeout", `${timeoutMs}ms`);
 
-    const response = await this.#send(retry.url, `${request.path}?${parameters}`, makeInit(headers, signal, request.body));
+    const response = await this.#send(retry.url, `${request.path}?${parameters}`, { headers, body: request.body, signal });
     if (response.ok) {
       cluster.id ??= response.headers.get("Raft-Cluster");
       return response;
@@ -320,19 +322,21 @@ export class Transport {
    * @param {string} url @param {AbortSignal} signal
    */
   #fetchHealth(url, signal) {
-    const headers = new Headers(this.#headers);
-    headers.set("Connection", "close");
-    return this.#send(url, "/healthz", makeInit(headers, signal));
+    return this.#send(url, "/healthz", { headers: { ...this.#headers, connection: "close" }, signal });
   }
 
-  /** @param {string} url @param {string} target @param {RequestInit} init */
-  async #send(url, target, init) {
+  /**
+   * The response to a request with a body may be a `DirectResponse`, which has no stream.
+   * @param {string} url @param {string} target @param {Message} message @returns {Promise<Response>}
+   */
+  async #send(url, target, message) {
+    const hasTls = url.startsWith("https:");
     const send = this.#fetch ?? fetch;
-    if (!url.startsWith("https:")) return send(url + target, init);
     try {
-      return await send(url + target, this.#fetch ? init : { ...init, ...makeHttp1Option() });
+      if (!this.#fetch && message.body !== undefined && canBypassFetch()) return /** @type {any} */ (await postDirectly(url + target, message));
+      return await send(url + target, { ...makeInit(message), ...(hasTls && !this.#fetch ? makeHttp1Option() : {}) });
     } catch (thrown) {
-      throw classifyTlsError(url, thrown, Boolean(this.#fetch)) ?? thrown;
+      throw (hasTls && classifyTlsError(url, thrown, Boolean(this.#fetch))) || thrown;
     }
   }
 }
@@ -350,11 +354,11 @@ function stateRetryAge(call, ageMs) {
   return { ...request, headers: { ...request.headers, "Raft-Retry-Age": String(Math.ceil(call.ageMs())) } };
 }
 
-/** @param {Headers} headers @param {AbortSignal} signal @param {string} [body] @returns {RequestInit} */
-function makeInit(headers, signal, body) {
+/** @param {Message} message @returns {RequestInit} */
+function makeInit({ headers, body, signal }) {
   return {
     method: body === undefined ? "GET" : "POST",
-    headers: Object.fromEntries(headers),
+    headers,
     body,
     redirect: "manual",
     // Next.js caches even a POST. Browsers do not, and with this option they may repeat the preflight for each request.
@@ -378,6 +382,7 @@ function chooseQueue({ role, consistency }) {
  * @param {Response} response @param {() => void} onProgress
  */
 async function readText(response, onProgress) {
+  if (response instanceof DirectResponse) return response.text(onProgress);
   const reader = response.body?.getReader?.();
   if (!reader) return response.text(); // The caller's `fetch` may have another kind of stream.
   const decoder = new TextDecoder();
