@@ -20,7 +20,7 @@
 #define WAITING  (PARAMETER_TIMEOUT | PARAMETER_FORWARD | PARAMETER_PRETTY)
 #define QUERYING (WAITING | PARAMETER_CONSISTENCY | PARAMETER_MIN_INDEX)
 #define LISTING  (QUERYING | PARAMETER_WAIT | PARAMETER_LIMIT | PARAMETER_KEYS)
-#define WRITING  (WAITING | PARAMETER_SESSION | PARAMETER_TRACE)
+#define WRITING  (WAITING | PARAMETER_SESSION | PARAMETER_TRACE | PARAMETER_WAIT)
 #define PATIENT  (WAITING | PARAMETER_PATIENT)
 
 /* These roles also admit a token that is limited to prefixes. The handler checks the keys, or shows none. */
@@ -63,6 +63,7 @@ const struct route route_table[] = {
     PEER("request_vote", peer_handle, PEER, MESSAGE_REQUEST_VOTE),
     PEER("read_index", peer_handle, PEER, MESSAGE_READ_INDEX),
     PEER("propose", peer_handle, PEER, MESSAGE_PROPOSE),
+    PEER("waiters", peer_handle, PEER, MESSAGE_WAITERS),
     PEER("probe", peer_handle, PEER, MESSAGE_PROBE),
     PEER("timeout_now", peer_handle, PEER, MESSAGE_TIMEOUT_NOW),
     PEER("transfer", peer_handle, PEER, MESSAGE_TRANSFER),

@@ -142,7 +142,7 @@ static const struct {
     {"recursive", "use /v1/kv/PREFIX?prefix"},
     {"keys", "GET /v1/kv/PREFIX?prefix&whole&keys lists keys"},
     {"raw", "GET /v1/kv/KEY already returns the value alone"},
-    {"acquire", "to take a lock, PUT /v1/kv/KEY?ttl=30s with the header If-None-Match: *"},
+    {"acquire", "to take a lock, PUT /v1/kv/KEY?ttl=30s&wait=60s with the header If-None-Match: *"},
     {"release", "to release a lock, DELETE /v1/kv/KEY with its ETag in the header If-Match: \"N\""},
     {"index", "to wait for a change, GET /v1/kv/KEY?wait=60s with the header If-None-Match: \"N\", or use ?watch"},
     {"stale", "use consistency=stale"},
@@ -153,8 +153,8 @@ static bool reject_unknown(enum kv_method method, const struct target_pair *pair
     static const char *const known[] = {
         [KV_GET] = "GET takes prefix, history, whole, first, keys, limit, after, usage, cursor, watch, meta, wait, "
                    "consistency, min_index, pretty, timeout and forward",
-        [KV_PUT] = "PUT takes ttl, session, seq, trace, pretty, timeout and forward; the value is the body",
-        [KV_DELETE] = "DELETE takes prefix, all, session, seq, trace, pretty, timeout and forward"};
+        [KV_PUT] = "PUT takes ttl, wait, session, seq, trace, pretty, timeout and forward; the value is the body",
+        [KV_DELETE] = "DELETE takes prefix, all, wait, session, seq, trace, pretty, timeout and forward"};
     const char *advice = known[method];
     for (size_t i = 0; i < sizeof foreign_parameters / sizeof foreign_parameters[0]; i++) {
         if (target_is(pair->name, pair->name_size, foreign_parameters[i].name)) {
@@ -294,6 +294,11 @@ static const char *find_conflict(enum kv_method method, const struct target *tar
     }
     if (method == KV_DELETE && call->prefix && call->condition.kind != KV_ALWAYS) {
         return "If-Match and If-None-Match apply to one key, not to a deletion by prefix";
+    }
+    if (method != KV_GET && target_has(target, "wait")) {
+        return kv_condition_is_single(&call->condition)
+                   ? nullptr
+                   : "a write with wait needs If-None-Match or If-Match, with * or one ETag of the key";
     }
     if (call->condition.kind != KV_ALWAYS && (call->watch || target_has(target, "wait"))) {
         return "If-Match does not apply to watch or wait; to wait for a change, use If-None-Match";

@@ -69,6 +69,19 @@ const char *kv_condition_parse(const struct head *head, bool is_write, struct kv
     return parse_list(field, out_condition);
 }
 
+bool kv_condition_is_single(const struct kv_condition *condition) {
+    return condition->kind == KV_IF_PRESENT || condition->kind == KV_IF_ABSENT || condition->count == 1;
+}
+
+struct key_condition kv_condition_convert(const struct kv_condition *condition, struct json_span key) {
+    static const enum key_condition_kind kinds[] = {[KV_IF_ONE_OF] = KEY_CONDITION_MODIFIED,
+                                                    [KV_IF_NONE_OF] = KEY_CONDITION_NOT_MODIFIED,
+                                                    [KV_IF_PRESENT] = KEY_CONDITION_PRESENT,
+                                                    [KV_IF_ABSENT] = KEY_CONDITION_ABSENT};
+    return (struct key_condition){
+        .key = key, .kind = kinds[condition->kind], .modified = condition->count > 0 ? condition->versions[0] : 0};
+}
+
 bool kv_condition_allows_read(const struct head *head, uint64_t version) {
     struct kv_condition condition;
     (void)kv_condition_parse(head, false, &condition);

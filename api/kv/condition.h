@@ -3,6 +3,7 @@
 #define RAFTD_API_KV_CONDITION_H
 
 #include "api/http/head.h"
+#include "server/machine/key_condition.h"
 
 enum { KV_CONDITION_TAGS_MAX = 100 /* Below the default limit for the comparisons of a txn of `etcd`. */ };
 
@@ -23,6 +24,11 @@ struct kv_condition {
 
 /* Parses If-Match, and for a write also If-None-Match. Returns NULL, or the reason why the request is invalid. */
 const char *kv_condition_parse(const struct head *head, bool is_write, struct kv_condition *out_condition);
+
+/* Returns true if a write can wait for the condition: it is * or one ETag. */
+bool kv_condition_is_single(const struct kv_condition *condition);
+/* Returns such a condition in the form of the node. */
+struct key_condition kv_condition_convert(const struct kv_condition *condition, struct json_span key);
 
 /* Returns true if If-Match holds for an existing key or list, or if there is no such header. `version` is the number of its
  * ETag, or 0 for a weak one. The header must be valid. */

@@ -8,6 +8,7 @@
 #include "api/routes/propose.h"
 #include "api/routes/query.h"
 #include "api/submit/submit.h"
+#include "api/submit/waiting_write.h"
 #include "server/base/memory.h"
 #include "server/json/index.h"
 #include "server/json/utf8.h"
@@ -336,13 +337,22 @@ static void respond_to_change(struct request *request, const struct message_outc
 
 static const struct propose_format change_format = {.respond = respond_to_change};
 
-static void propose_written(struct request *request, struct json_writer *writer) {
+static bool has_failed(const struct request *request, struct json_span, const struct message_outcome *outcome) {
+    return !request->api->options.kv_dialect->read_change(outcome->result, outcome->id.index, true).succeeded;
+}
+
+static void propose_written(struct request *request, const struct kv_call *call, struct json_writer *writer) {
     size_t size;
     char *text = json_writer_take(writer, &size);
     if (size >= TRIMMED_BYTES_MIN) { /* The log keeps the buffer, of which the writer has left up to half unused. */
         text = memory_realloc(text, size + 1);
     }
-    propose_command(request, buffer_take(text, size), (struct json_span){text, size}, &change_format);
+    const bool waits = request->parameters.poll_ms > 0;
+    const struct write_condition condition = {.awaited = waits ? kv_condition_convert(&call->condition, call->key)
+                                                               : (struct key_condition){},
+                                              .has_failed = has_failed};
+    propose_command(request, buffer_take(text, size), (struct json_span){text, size}, waits ? &condition : nullptr,
+                    &change_format);
 }
 
 static void reject_value(struct request *request, enum problem_code code, const char *detail) {
@@ -407,7 +417,7 @@ static void put_key(struct request *request, const struct kv_dialect *dialect, c
         reject_value(request, PROBLEM_BAD_JSON, "the value is nested too deeply: with its command it may have 512 levels");
     } else {
         free(request_take_bytes(request)); /* The command has a copy. */
-        propose_written(request, &writer);
+        propose_written(request, call, &writer);
     }
     json_writer_discard(&writer);
 }
@@ -415,7 +425,7 @@ static void put_key(struct request *request, const struct kv_dialect *dialect, c
 static void delete_keys(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
     struct json_writer writer = {0};
     dialect->write_delete(call, &writer);
-    propose_written(request, &writer);
+    propose_written(request, call, &writer);
 }
 
 /* -- Requests -- */

@@ -41,7 +41,8 @@ uint64_t http_metrics_sum_reads(const struct http_metrics *metrics) {
 }
 
 enum http_metrics_outcome http_metrics_outcome(const struct problem *problem, bool duplicate) {
-    if (problem->code == PROBLEM_NONE || problem->is_deliberate) {
+    /* A wait that is over counts like a command whose condition has failed in the log. */
+    if (problem->code == PROBLEM_NONE || problem->is_deliberate || problem->code == PROBLEM_CONDITION_FAILED) {
         return duplicate ? HTTP_METRICS_DUPLICATE : HTTP_METRICS_DONE;
     }
     if (problem->outcome_unknown) {

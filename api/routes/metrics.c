@@ -277,6 +277,8 @@ static void write_queues(struct exposition *text, const struct api *api, const s
     exposition_counter(text, "raftd_query_watch_reads_total",
                        "How often watched queries were evaluated by the state machine.", status->query_watch_reads);
     exposition_gauge(text, "raftd_key_streams", "Open watches of /v1/kv.", status->key_streams);
+    exposition_gauge(text, "raftd_waiting_writes", "Writes that wait for their condition at this leader.",
+                     status->waiting_writes);
     exposition_counter(text, "raftd_key_stream_resets_total",
                        "How often a watch of /v1/kv sent all its keys again, because changes were no longer known.",
                        status->key_stream_resets);

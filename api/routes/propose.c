@@ -6,6 +6,11 @@
 #include "api/routes/propose_lines.h"
 #include "api/routes/redirect.h"
 #include "api/submit/submit.h"
+#include "api/submit/waiting_write.h"
+#include "server/machine/operation.h"
+#include "server/machine/traits.h"
+
+#include <string.h>
 
 static void respond_with_result(struct request *request, const struct message_outcome *applied) {
     struct message_outcome outcome = *applied;
@@ -55,8 +60,8 @@ static bool check_size(const struct request *request, struct problem *out_proble
                           request->body.size, limit, request->route->body == ROUTE_COMMAND ? ANSWER_BATCH_HINT : "");
 }
 
-static void submit_command(struct request *request, struct api_write write, size_t offset,
-                           const struct propose_format *format) {
+static void submit_command(struct request *request, struct api_write write, const struct write_condition *condition,
+                           size_t offset, const struct propose_format *format) {
     struct problem too_large;
     struct problem problem;
     write.rejection = check_size(request, &too_large) ? write.rejection : &too_large;
@@ -66,7 +71,9 @@ static void submit_command(struct request *request, struct api_write write, size
     write.context = request;
     request->format = format;
     request->bad_offset = offset;
-    if (api_propose(api_prepare_submission(request), write, &problem)) {
+    if (condition != nullptr && write.rejection == nullptr && waiting_write_check(request, &write, condition)) {
+        waiting_write_begin(request, write, condition);
+    } else if (api_propose(api_prepare_submission(request), write, &problem)) {
         request_wait(request, api_cancel_submission, NULL);
     } else {
         respond_rejected(request, &problem);
@@ -75,19 +82,59 @@ static void submit_command(struct request *request, struct api_write write, size
 
 void propose_reject(struct request *request, const struct problem *problem, size_t offset,
                     const struct propose_format *format) {
-    submit_command(request, (struct api_write){.rejection = problem}, offset, format);
+    submit_command(request, (struct api_write){.rejection = problem}, nullptr, offset, format);
 }
 
 void propose_command(struct request *request, struct buffer *body, struct json_span command,
-                     const struct propose_format *format) {
-    submit_command(request, (struct api_write){.body = body, .commands = &command}, PROPOSE_NO_OFFSET, format);
+                     const struct write_condition *condition, const struct propose_format *format) {
+    submit_command(request, (struct api_write){.body = body, .commands = &command}, condition, PROPOSE_NO_OFFSET, format);
 }
+
+/* -- The parameter wait -- */
+
+static bool has_failed(const struct request *request, struct json_span command, const struct message_outcome *outcome) {
+    const struct machine_traits *traits = machine_traits_of(request->api->options.machine);
+    return strcmp(traits->read_outcome(command, outcome->result).name, "condition_failed") == 0;
+}
+
+/* Returns false with a problem if the command has no condition that it can wait for. */
+static bool find_condition(const struct api *api, struct json_span command, struct operation_text *out_key,
+                           struct key_condition *out_condition, struct problem *out_problem) {
+    const struct machine_traits *traits = machine_traits_of(api->options.machine);
+    if (traits->find_condition == nullptr) {
+        return problem_reject(out_problem, PROBLEM_BAD_REQUEST, "a command can wait only with --machine hashmap%s",
+                              api->options.kv_dialect != nullptr ? "; send wait to PUT or DELETE /v1/kv/KEY" : "");
+    }
+    if (!traits->find_condition(command, out_key, out_condition)) {
+        return node_check(api->node, command, out_problem) &&
+               problem_reject(out_problem, PROBLEM_BAD_REQUEST,
+                              "wait needs a cas, or a set or txn with one condition: absent, equals or one modified; "
+                              "it excludes else and unless_ttl");
+    }
+    return out_condition->value.size <= KEY_CONDITION_VALUE_BYTES_MAX ||
+           problem_reject(out_problem, PROBLEM_BAD_REQUEST,
+                          "with wait, the value to compare may have at most %zu bytes, but it has %zu",
+                          KEY_CONDITION_VALUE_BYTES_MAX, out_condition->value.size);
+}
+
+static void propose_waiting(struct request *request, struct buffer *body, struct json_span command,
+                            const struct propose_format *format) {
+    struct operation_text key;
+    struct write_condition condition = {.has_failed = has_failed};
+    struct problem problem;
+    const bool can_wait = find_condition(request->api, command, &key, &condition.awaited, &problem);
+    const struct api_write write = {.body = body, .commands = &command, .rejection = can_wait ? nullptr : &problem};
+    submit_command(request, write, &condition, PROPOSE_NO_OFFSET, format);
+}
+
+/* -- The route -- */
 
 void propose_handle(struct request *request) {
     struct problem problem;
     if (head_is_ndjson(&request->head)) {
-        if (request->parameters.trace) {
-            answer_reject(request, PROBLEM_BAD_REQUEST, "trace=true is for a single command, not for an NDJSON batch");
+        if (request->parameters.trace || request->parameters.poll_ms > 0) {
+            answer_reject(request, PROBLEM_BAD_REQUEST, "%s is for a single command, not for an NDJSON batch",
+                          request->parameters.trace ? "trace=true" : "wait");
         } else {
             propose_lines_handle(request);
         }
@@ -97,12 +144,13 @@ void propose_handle(struct request *request) {
     struct buffer *body = request_take_body(request);
     struct json_span command;
     size_t offset;
-    if (json_scan(body->data, body->size, &command, &offset)) {
-        const struct api_write write = {.body = body, .commands = &command};
-        submit_command(request, write, PROPOSE_NO_OFFSET, &format);
-    } else {
+    if (!json_scan(body->data, body->size, &command, &offset)) {
         answer_describe_bad_json(body->data, body->size, offset, &problem);
         buffer_release(body);
         propose_reject(request, &problem, offset, &format);
+    } else if (request->parameters.poll_ms > 0) {
+        propose_waiting(request, body, command, &format);
+    } else {
+        propose_command(request, body, command, nullptr, &format);
     }
 }

@@ -4,6 +4,8 @@
 
 #include "api/http/request.h"
 
+struct write_condition;
+
 void propose_handle(struct request *request);
 
 /* The form in which a route returns the result of its command. */
@@ -13,9 +15,10 @@ struct propose_format {
 };
 
 /* Checks and proposes one command, with the request's parameters and Idempotency-Key, and responds to every failure.
- * `command` lies in `body`, of which the caller's reference is released. `format` must outlive the request. */
+ * `command` lies in `body`, of which the caller's reference is released. `format` must outlive the request. The command
+ * first waits for `condition`, unless that is nullptr. */
 void propose_command(struct request *request, struct buffer *body, struct json_span command,
-                     const struct propose_format *format);
+                     const struct write_condition *condition, const struct propose_format *format);
 
 #define PROPOSE_NO_OFFSET SIZE_MAX
 

@@ -5,8 +5,10 @@
 #include "api/permission/permission.h"
 #include "api/permission/secrets.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/node/retries.h"
+#include "server/sessions/sessions.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -118,6 +120,9 @@ static const struct api_write *keep_attempt(struct submission *submission, const
     struct deferred *attempt = defer_request(submission, *write, (struct api_read){0});
     attempt->write.body = ownership_build_origin(write->request, write->body, attempt->commands, &attempt->origin);
     attempt->write.origin = &attempt->origin;
+    if (attempt->origin.age_ms != 0) {
+        attempt->origin.age_ms = (uint32_t)MIN(attempt->origin.age_ms + write->waited_ms, SESSIONS_EXPIRY_MS);
+    }
     buffer_release(write->body);
     return &attempt->write;
 }

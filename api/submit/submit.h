@@ -28,6 +28,7 @@ struct api_write {
     const struct problem *rejection; /* Why the decoder rejects `request`, or NULL. A retry still gets its first result. */
     const struct origin *origin;     /* Opens or closes a session; may be NULL. */
     size_t size_max;                 /* The limit of the confined body in bytes; 0: none. */
+    uint64_t waited_ms;              /* The time since `request` arrived, which adds to the age of a retry. */
     bool is_batch;                   /* See SUBMISSION_BATCH. */
     bool is_query;                   /* The command changes no key, and needs only the permission to read. */
     bool adopts;                     /* The cluster must first adopt the state. Needs that trait of the state machine. */

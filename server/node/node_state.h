@@ -32,6 +32,9 @@ enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
     PART(proposals)                                                                                                        \
     PART(arrivals)                                                                                                         \
     PART(forwards)                                                                                                         \
+    PART(waiters)                                                                                                          \
+    PART(wait_queues)                                                                                                      \
+    PART(wait_notices)                                                                                                     \
     PART(state_quota)                                                                                                      \
     PART(auto_compaction)                                                                                                  \
     PART(cluster_time)                                                                                                     \

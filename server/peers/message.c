@@ -15,6 +15,7 @@ const char *message_kind_name(enum message_kind kind) {
         [MESSAGE_TIMEOUT_NOW] = "timeout_now",
         [MESSAGE_TRANSFER] = "transfer",
         [MESSAGE_CHANGE] = "members",
+        [MESSAGE_WAITERS] = "waiters",
         [MESSAGE_PROBE] = "probe",
         [MESSAGE_INSTALL_SNAPSHOT] = "install_snapshot",
     };

@@ -34,6 +34,7 @@ enum message_kind {
     MESSAGE_INSTALL_SNAPSHOT, /* /raft/v1/install_snapshot: a piece of a snapshot file (ch. 5); its fields stand in the
                                  query string, its body is the piece */
     MESSAGE_CHANGE,           /* /raft/v1/members: a change of the members, passed on to the leader */
+    MESSAGE_WAITERS,          /* /raft/v1/waiters: notices about writes that wait, to and from the leader */
     MESSAGE_KIND_COUNT
 };
 
@@ -110,6 +111,11 @@ struct message_change {
     raft_index unchecked_from; /* As in struct message_propose. */
 };
 
+struct message_waiters {
+    raft_term term;           /* A receiver in another term ignores the notices. */
+    struct json_span notices; /* An array (wait_notice.h); points into the body. */
+};
+
 struct message_probe {
     struct members list; /* The sender's --cluster list. */
     const char *machine; /* Owned after decoding. */
@@ -177,6 +183,7 @@ struct message_request {
         struct message_propose propose;
         struct message_transfer transfer;
         struct message_change change;
+        struct message_waiters waiters;
         struct message_probe probe;
         struct message_install install;
     };

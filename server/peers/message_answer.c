@@ -122,6 +122,7 @@ static void write_kind(const struct message_answer *answer, struct json_writer *
         write_probe(&answer->probe, writer);
         break;
     case MESSAGE_TIMEOUT_NOW:
+    case MESSAGE_WAITERS:
         break;
     case MESSAGE_TRANSFER:
         json_write_member_uint64(writer, "leader_id", answer->transfer.leader);
@@ -340,6 +341,8 @@ static bool read_kind(struct json_span value, struct head *head, struct message_
         return read_fields(value, head);
     case MESSAGE_CHANGE:
         return read_change(value, head, answer);
+    case MESSAGE_WAITERS:
+        return read_fields(value, head);
     case MESSAGE_KIND_COUNT:
         break;
     }

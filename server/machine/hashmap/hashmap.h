@@ -19,6 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct key_condition;
 struct key_history;
 struct key_history_view;
 
@@ -254,6 +255,11 @@ uint64_t hashmap_count_copies(struct json_span command);
 
 /* The function `keys` of machine.h. */
 bool hashmap_keys(const char *request, size_t size, bool is_query, struct machine_keys_output output);
+
+/* -- hashmap_wait.c -- */
+
+/* The trait `find_condition`. */
+bool hashmap_find_condition(struct json_span text, struct operation_text *out_key, struct key_condition *out_condition);
 
 /* -- hashmap_page.c -- */
 

@@ -14,6 +14,7 @@
 #include "server/machine/registry.h"
 #include "server/node/streams/query_watches.h"
 #include "server/node/clients/reads.h"
+#include "server/node/clients/wait_queues.h"
 #include "server/node/node_state.h"
 
 #include <assert.h>
@@ -298,12 +299,15 @@ static void on_key_changed(void *context, const struct key_change *change) {
     if (change->kind != KEY_CHANGE_RENEW) {
         key_journal_append(&streams->journal, node->applier.applied.index + 1, change);
         key_topics_match(&streams->topics, change->key, on_topic_changed, node);
+        wait_queues_on_change(node->wait_queues, change->key);
     }
 }
 
 /* A stream that waits for its initial read keeps its position, which may be at or after `index`. */
 static void on_keys_invalidated(void *context, uint64_t index) {
-    struct key_streams *streams = ((struct node *)context)->key_streams;
+    const struct node *node = context;
+    struct key_streams *streams = node->key_streams;
+    wait_queues_on_invalidated(node->wait_queues);
     streams->journal.first = streams->journal.end;
     streams->journal.horizon = index;
     for (size_t i = 0; i < streams->count; i++) {

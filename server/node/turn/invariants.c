@@ -27,6 +27,7 @@ static void check_cached_range(const struct node *node) {
 void node_check_invariants(const struct node *node) {
     proposals_check_invariants(node);
     forwards_check_invariants(node);
+    wait_queues_check_invariants(node->wait_queues);
     reads_check_invariants(node);
     peer_queries_check_invariants(node);
     service_queries_check_invariants(node->service_queries);
@@ -60,6 +61,9 @@ const char *node_find_leftover(const struct node *node) {
     }
     if (reads->count > 0 || reads->peer_count > 0 || reads->request_count > 0 || reads->forwards.count > 0) {
         return "a query";
+    }
+    if (node->waiters->by_id != nullptr || node->wait_queues->waiter_count > 0) {
+        return "a write that waits";
     }
     if (node->log_reads->count > 0) {
         return "a read of the log";
