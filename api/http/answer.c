@@ -92,6 +92,10 @@ static bool sends_client_away(const struct request *request, const struct answer
     return api->draining || (outage != NULL && outage->cause != NODE_OUTAGE_DISK_LOW && !request->connection->peer);
 }
 
+static const char *choose_file_caching(const struct answer *answer) {
+    return answer->is_immutable ? "max-age=31536000, immutable" : "no-cache";
+}
+
 static void collect(struct fields *fields, const struct request *request, const struct answer *answer) {
     fields->count = 0;
     fields->number_count = 0;
@@ -110,12 +114,14 @@ static void collect(struct fields *fields, const struct request *request, const 
     fields->varying[VARYING_ETAG] = answer->etag != NULL ? fields->count : FIELDS_MAX;
     add(fields, "ETag", answer->etag);
     /* Without this field, caches may keep anything: old results of queries, or a 410 for ever. */
-    add(fields, "Cache-Control", answer->policy != NULL ? "no-cache" : "no-store");
+    add(fields, "Cache-Control", answer->policy != NULL ? choose_file_caching(answer) : "no-store");
     add(fields, "Retry-After", answer->retry ? "1" : NULL);
     add(fields, "WWW-Authenticate", answer->status == 401 ? "Bearer realm=\"raftd\"" : NULL);
     if (answer->policy != NULL) {
         add(fields, "Content-Security-Policy", answer->policy);
         add(fields, "X-Frame-Options", "DENY");
+        add(fields, "Content-Encoding", answer->is_gzip ? "gzip" : NULL);
+        add(fields, "Vary", request->listed_origin ? "Accept-Encoding, Origin" : "Accept-Encoding");
     }
     if (request->listed_origin) {
         add(fields, "Access-Control-Allow-Origin", request->head.origin.text);
@@ -123,7 +129,7 @@ static void collect(struct fields *fields, const struct request *request, const 
         add(fields, "Access-Control-Allow-Methods", answer->preflight ? request->allow : NULL);
         add(fields, "Access-Control-Allow-Headers", answer->preflight ? SENT_BY_PAGES : NULL);
         add(fields, "Access-Control-Max-Age", answer->preflight ? "600" : NULL);
-        add(fields, "Vary", "Origin");
+        add(fields, "Vary", answer->policy == NULL ? "Origin" : NULL);
     }
     add(fields, "Connection", sends_client_away(request, answer) || needs_new_handshake(request, answer) ? "close" : NULL);
 }

@@ -46,6 +46,8 @@ struct answer {
     const char *allow;
     const char *etag;
     const char *policy; /* A file's Content-Security-Policy. Caches may keep such a file, and revalidate it. */
+    bool is_gzip;       /* The file's body is compressed. */
+    bool is_immutable;  /* Caches need not revalidate the file. */
     bool retry;         /* Retry-After: 1. */
     bool is_refusal;    /* A service has refused deliberately, so the client counts as served. */
     bool preflight;     /* Adds the CORS fields that list what a page of a listed origin may do at this path. */

@@ -23,6 +23,7 @@ static struct head_value *field(struct head *head, const char *name, size_t size
         FIELD("content-length", content_length),
         FIELD("transfer-encoding", transfer_encoding),
         FIELD("accept", accept),
+        FIELD("accept-encoding", accept_encoding),
         FIELD("if-match", if_match),
         FIELD("if-none-match", if_none_match),
         FIELD("idempotency-key", idempotency_key),
@@ -183,6 +184,12 @@ static uint64_t rank_media_type(struct head_value accept, const char *media_type
 bool head_prefers_json(const struct head *head) {
     return head->accept.size > strlen("*/*") && rank_media_type(head->accept, "application/json", "application/*") >
                                                     rank_media_type(head->accept, "text/plain", "text/*");
+}
+
+bool head_prefers_gzip(const struct head *head) {
+    /* Codings are ranked like media types. The rank 1 means that the field does not cover the coding. */
+    const uint64_t rank = rank_media_type(head->accept_encoding, "gzip", "*");
+    return head->accept_encoding.count == 1 && rank > 1 && rank >= rank_media_type(head->accept_encoding, "identity", "*");
 }
 
 bool head_is_grpc(const struct head *head) {

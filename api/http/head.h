@@ -23,6 +23,7 @@ struct head {
     struct head_value content_length;
     struct head_value transfer_encoding;
     struct head_value accept;
+    struct head_value accept_encoding;
     struct head_value if_match;
     struct head_value if_none_match;
     struct head_value idempotency_key;
@@ -73,6 +74,9 @@ bool head_is_json(const struct head *head);
 
 /* Returns true if Accept ranks application/json above text/plain. */
 bool head_prefers_json(const struct head *head);
+
+/* Returns true if Accept-Encoding allows gzip, and does not rank identity above it. */
+bool head_prefers_gzip(const struct head *head);
 
 /* Returns true if the media type is application/grpc, with or without a suffix such as "+proto". */
 bool head_is_grpc(const struct head *head);

@@ -87,14 +87,21 @@ bool route_is_health(const char *path, size_t size);
  * name for this node. */
 bool route_takes_any_host(const char *path, size_t size);
 
+/* The bytes of an asset in one content coding. */
+struct asset_body {
+    const char *etag; /* A hash of these bytes; includes the quotes. */
+    const char *bytes;
+    size_t size;
+};
+
 /* The page's files and the description of this API, built into the binary. The table is made by api/assets.sh from what
  * lies in admin-ui/: a file added there is served without anything else being changed. */
 struct asset {
     const char *path; /* "/style.css"; the page itself is there as "/" too. */
     const char *content_type;
-    const char *etag; /* Derived from the contents; includes the quotes. */
-    const char *begin;
-    const char *end;
+    bool is_immutable; /* The path has a hash of the contents: "/page-HASH/style.css". */
+    struct asset_body plain;
+    struct asset_body gzip;
 };
 
 extern const struct asset asset_table[];

@@ -21,13 +21,17 @@ void page_handle(struct request *request) {
              "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'%s; "
              "base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
              others);
-    bool cached = head_has_etag(&request->head, asset->etag);
+    const bool is_gzip = head_prefers_gzip(&request->head);
+    const struct asset_body *body = is_gzip ? &asset->gzip : &asset->plain;
+    bool cached = head_has_etag(&request->head, body->etag);
     answer_send(request, &(struct answer){
                              .status = cached ? MHD_HTTP_NOT_MODIFIED : MHD_HTTP_OK,
                              .content_type = asset->content_type,
-                             .fixed_body = asset->begin,
-                             .size = (size_t)(asset->end - asset->begin),
-                             .etag = asset->etag,
+                             .fixed_body = body->bytes,
+                             .size = body->size,
+                             .etag = body->etag,
                              .policy = policy,
+                             .is_gzip = is_gzip && !cached,
+                             .is_immutable = asset->is_immutable,
                          });
 }

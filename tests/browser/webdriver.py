@@ -57,8 +57,9 @@ def free_ports(count):
 class Browser:
     """One headless window. A context manager: on leaving, browser, driver and profile are gone."""
 
-    def __init__(self, *flags, traced=None):
-        """traced: categories of Chromium's trace, which the log `performance` then has as well."""
+    def __init__(self, *flags, traced=None, is_logged=True):
+        """traced: categories of Chromium's trace, which the log `performance` then has as well. The logs slow each request down."""
+        self.is_logged = is_logged
         self.flags = [*FLAGS, *flags]
         self.more = {"perfLoggingPrefs": {"traceCategories": traced}} if traced else {}
 
@@ -88,7 +89,7 @@ class Browser:
     def open_session(self):
         wait_for(self.driver_is_ready, PATIENCE, "chromedriver answers")
         options = {"args": [*self.flags, f"--user-data-dir={self.profile}"], **self.more}
-        logging = {"browser": "ALL", "performance": "ALL"}
+        logging = {"browser": "ALL", "performance": "ALL"} if self.is_logged else {}
         wanted = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": logging, "timeouts": {"script": 4000 * PATIENCE}}
         answer = self.request("POST", "/session", {"capabilities": {"alwaysMatch": wanted}})
         self.session = answer["sessionId"]

@@ -3,6 +3,7 @@
 A request only stores its response. The check runs when the test ends, so it neither delays nor ends the test's threads."""
 
 import functools
+import gzip
 import importlib.util
 import json
 import pathlib
@@ -122,7 +123,8 @@ class Recorder:
         if path := find_path(method, target):
             shapes = self.samples.setdefault(Kind(method, path, response.status, response.headers.get_content_type()), {})
             if len(shapes) < SHAPES_MAX:
-                body = response.body if len(response.body) <= BODY_BYTES_MAX else b""
+                body = gzip.decompress(response.body) if response.headers["Content-Encoding"] == "gzip" else response.body
+                body = body if len(body) <= BODY_BYTES_MAX else b""
                 shapes.setdefault(body.translate(None, b"0123456789abcdef."), body)  # Without numbers and hashes.
 
     def check(self) -> None:

@@ -14,7 +14,7 @@
 static cJSON *description(void) {
     const struct asset *asset = asset_find("/openapi.json", 13);
     ck_assert_ptr_nonnull(asset);
-    cJSON *json = cJSON_ParseWithLength(asset->begin, (size_t)(asset->end - asset->begin));
+    cJSON *json = cJSON_ParseWithLength(asset->plain.bytes, asset->plain.size);
     ck_assert_ptr_nonnull(json);
     return json;
 }

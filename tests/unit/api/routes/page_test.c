@@ -13,12 +13,14 @@ START_TEST(every_file_is_served_as_it_is_built_in) {
     for (size_t i = 0; i < asset_count; i++) {
         struct reply reply = get(harness, asset_table[i].path);
         ck_assert_uint_eq(reply.status, 200);
-        ck_assert_uint_eq(reply.size, (size_t)(asset_table[i].end - asset_table[i].begin));
-        ck_assert(memcmp(reply.body, asset_table[i].begin, reply.size) == 0);
+        ck_assert_uint_eq(reply.size, asset_table[i].plain.size);
+        ck_assert(memcmp(reply.body, asset_table[i].plain.bytes, reply.size) == 0);
         ck_assert(reply_has(&reply, "Content-Type", asset_table[i].content_type));
         ck_assert(reply_has(&reply, "X-Content-Type-Options", "nosniff"));
-        ck_assert(reply_has(&reply, "ETag", asset_table[i].etag));
-        ck_assert(reply_has(&reply, "Cache-Control", "no-cache"));
+        ck_assert(reply_has(&reply, "ETag", asset_table[i].plain.etag));
+        const bool has_hash = strncmp(asset_table[i].path, "/page-", strlen("/page-")) == 0;
+        ck_assert(reply_has(&reply, "Cache-Control", has_hash ? "max-age=31536000, immutable" : "no-cache"));
+        ck_assert(reply_has(&reply, "Vary", "Accept-Encoding"));
         ck_assert(reply_has(&reply, "X-Frame-Options", "DENY"));
         reply_free(&reply);
     }
@@ -42,14 +44,14 @@ END_TEST
 START_TEST(a_file_that_has_not_changed_is_not_sent_again) {
     struct harness *harness = harness_begin();
     char field[128];
-    snprintf(field, sizeof field, "If-None-Match: %s\r\n", asset_find("/", 1)->etag);
+    snprintf(field, sizeof field, "If-None-Match: %s\r\n", asset_find("/", 1)->plain.etag);
     struct reply reply = ask(harness, "HEAD", "/", field, NULL);
     ck_assert_uint_eq(reply.status, 304);
-    ck_assert(reply_has(&reply, "ETag", asset_find("/", 1)->etag));
+    ck_assert(reply_has(&reply, "ETag", asset_find("/", 1)->plain.etag));
     reply_free(&reply);
     /* Squid takes a length in a 304 for that of its cached file, so it must be absent or right. */
     char length[32];
-    snprintf(length, sizeof length, "%zu", (size_t)(asset_find("/", 1)->end - asset_find("/", 1)->begin));
+    snprintf(length, sizeof length, "%zu", asset_find("/", 1)->plain.size);
     int client = client_open(harness);
     for (int i = 0; i < 2; i++) { /* And nothing follows that would be taken for the next answer. */
         char text[512];
@@ -63,6 +65,54 @@ START_TEST(a_file_that_has_not_changed_is_not_sent_again) {
     close(client);
     reply = ask(harness, "GET", "/", "If-None-Match: \"other\"\r\n", NULL);
     ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
+    harness_end(harness);
+}
+END_TEST
+
+static const struct {
+    const char *value;
+    bool is_gzip;
+} encodings[] = {
+    {"gzip", true},
+    {"gzip, deflate, br, zstd", true},
+    {"br;q=1.0 , GZip ; q=0.001", true},
+    {"*", true},
+    {"*;q=0, gzip", true},
+    {"identity;q=0.5, gzip", true},
+    {"", false},
+    {"identity", false},
+    {"br, gzipped", false},
+    {"gzip;q=0", false},
+    {"*, gzip; Q=0.000", false},
+    {"*;q=0", false},
+    {"gzip;q=0.5, identity", false},
+    {"*\r\nAccept-Encoding: gzip;q=0", false},
+};
+
+START_TEST(accept_encoding_selects_the_body) {
+    struct harness *harness = harness_begin();
+    const struct asset *asset = asset_find("/app.js", strlen("/app.js"));
+    const struct asset_body *body = encodings[_i].is_gzip ? &asset->gzip : &asset->plain;
+    char field[512];
+    snprintf(field, sizeof field, "Accept-Encoding: %s\r\n", encodings[_i].value);
+    struct reply reply = ask(harness, "GET", asset->path, field, nullptr);
+    ck_assert_uint_eq(reply.size, body->size);
+    ck_assert_mem_eq(reply.body, body->bytes, body->size);
+    ck_assert(reply_has(&reply, "ETag", body->etag));
+    ck_assert_pstr_eq(reply_field(&reply, "Content-Encoding", field), encodings[_i].is_gzip ? "gzip" : nullptr);
+    reply_free(&reply);
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(file_for_a_listed_origin_varies_by_both_fields) {
+    static const char *const origins[] = {"http://console.example", nullptr};
+    struct harness *harness = harness_create();
+    harness->options.allow_origins = origins;
+    harness_start(harness);
+    struct reply reply = ask(harness, "GET", "/openapi.json", "Origin: http://console.example\r\n", nullptr);
+    ck_assert(reply_has(&reply, "Vary", "Accept-Encoding, Origin"));
     reply_free(&reply);
     harness_end(harness);
 }
@@ -83,6 +133,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, every_file_is_served_as_it_is_built_in);
     tcase_add_test(tcase, the_page_is_at_the_root_and_keeps_to_its_cluster);
     tcase_add_test(tcase, a_file_that_has_not_changed_is_not_sent_again);
+    tcase_add_loop_test(tcase, accept_encoding_selects_the_body, 0, sizeof encodings / sizeof encodings[0]);
+    tcase_add_test(tcase, file_for_a_listed_origin_varies_by_both_fields);
     tcase_add_test(tcase, other_names_are_not_found);
 }
 
