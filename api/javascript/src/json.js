@@ -5,6 +5,8 @@ if (!JSON.rawJSON || !Uint8Array.prototype.toHex) throw new Error("raftd-client 
 
 const JSON_TYPES = ["Null", "Boolean", "Number", "BigInt", "String", "Array", "Object"];
 const PLAIN_LEVELS_MAX = 64; // A deeper value may be circular.
+/** At least 17 digits, or 16 that begin with 9, where a number may begin. V8 is twice as fast without a counted loop. */
+const LARGE_INTEGER = new RegExp(String.raw`[-:,[ \t\n\r]${"\\d".repeat(16)}(?:\d|(?<=9\d{15}))`);
 
 /**
  * Returns a value as JSON. Throws where `JSON.stringify` would silently lose data, but also omits members that are undefined.
@@ -27,8 +29,7 @@ export function encode(root) {
  * @param {string} text @param {(digits: string) => bigint} parseInteger @returns {any}
  */
 export function decode(text, parseInteger = BigInt) {
-  const parsed = JSON.parse(text); // A reviver is several times as slow.
-  if (!hasLargeNumber(parsed) || !/(?:^|[^\w".])\d{16}/.test(text)) return parsed;
+  if (!mayHaveLargeInteger(text)) return JSON.parse(text); // A reviver is several times as slow.
   return JSON.parse(text, (_, value, { source }) => {
     const isInexact = typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER;
     return isInexact && /^-?\d+$/.test(source) ? parseInteger(source) : value;
@@ -57,21 +58,11 @@ function isPlainJson(value, level) {
 }
 
 /**
- * Returns true if parsed JSON has a number that may be a rounded integer. Any depth is allowed, as in `JSON.parse`.
- * @param {unknown} root
+ * Returns false if JSON has no integer from 2^53 on. The first search is fast on words, and the last on fractions.
+ * @param {string} text
  */
-function hasLargeNumber(root) {
-  /** @type {object[]} */
-  const pending = [[root]];
-  for (let container; (container = pending.pop()); ) {
-    const members = Array.isArray(container) ? container : Object.values(container);
-    for (let i = 0; i < members.length; i++) {
-      const member = members[i];
-      if (typeof member === "number" && Math.abs(member) > Number.MAX_SAFE_INTEGER) return true;
-      if (typeof member === "object" && member !== null) pending.push(member);
-    }
-  }
-  return false;
+function mayHaveLargeInteger(text) {
+  return /\d{16}/.test(text) && (/^\d/.test(text) || LARGE_INTEGER.test(text));
 }
 
 /** @param {unknown} value */

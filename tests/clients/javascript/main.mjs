@@ -8,7 +8,8 @@ const BOTH = ["node", "chromium"];
 // The longest come first.
 const SUITES = {
   leaders: ["chromium"], monitor: BOTH, locks: BOTH, streams: BOTH, retries: BOTH, crowds: BOTH, values: BOTH,
-  queries: BOTH, hedges: BOTH, window: BOTH, history: BOTH, probes: ["node"], node: ["node"], tls: ["node"], browser: ["chromium"],
+  queries: BOTH, hedges: BOTH, window: BOTH, history: BOTH, probes: ["node"], node: ["node"], tls: ["node"], dispatcher: ["node"],
+  browser: ["chromium"],
 };
 const filter = new RegExp(process.argv[2] ?? "");
 

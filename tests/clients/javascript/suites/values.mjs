@@ -1,4 +1,5 @@
 // Keys, values and arguments.
+import { decode } from "../../../../api/javascript/src/json.js";
 import { check, collect, Conflict, equal, mustNotRun, patientFetch, readChanges, Rejected, rejects, repeat, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1 };
@@ -18,6 +19,29 @@ export const tests = {
     equal([await db.get("absent"), await db.entry("absent")], [undefined, undefined]);
     await db.put("object", { date: new Date(0), omitted: undefined });
     equal(await db.get("object"), { date: "1970-01-01T00:00:00.000Z" });
+  },
+
+  async "large integers stay exact at any depth, and after toJSON"({ db }) {
+    const nest = (value, levels) => (levels === 0 ? value : nest(levels % 2 ? [0.1 + 0.2, value] : { a: 1 / 3, b: value }, levels - 1));
+    for (const number of [2n ** 53n + 1n, -(2n ** 53n), 2 ** 53, -(2 ** 60), 2 ** 53 - 1]) {
+      const values = [...[0, 2, 200].map((levels) => nest(number, levels)), new (class { member = number; })()];
+      await repeat(values.length, (i) => db.put(`v/${i}`, values[i]));
+      equal(await repeat(values.length, (i) => db.get(`v/${i}`)), values);
+      await db.put("k", Object.defineProperty({}, "toJSON", { value: () => number }));
+      equal(await db.get("k"), number);
+    }
+    for (const value of [nest(NaN, 200), nest(new Set(), 2), Array(1), Object.assign(new Date(0), { toJSON: () => NaN })]) {
+      await rejects(db.put("k", value), TypeError);
+    }
+  },
+
+  "a large integer is found wherever JSON allows one"() {
+    for (const number of [2n ** 53n + 1n, 10n ** 16n - 1n, 10n ** 16n + 1n, -(2n ** 53n)]) {
+      for (const space of ["", " ", "\t", "\n", "\r"]) {
+        const texts = ["#", "[#]", "[0,#]", '{"a":#}'].map((text) => text.replace("#", space + number));
+        equal(texts.map((text) => decode(text)), [number, [number], [0, number], { a: number }]);
+      }
+    }
   },
 
   async "calls use a replaced propose and query"({ db }) {
