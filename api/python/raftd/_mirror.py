@@ -15,7 +15,7 @@ from ._errors import Rejected, Unavailable
 from ._runtime import run_blocking
 from ._scope import Scope
 from ._stream import Stream
-from ._types import Delete, Event, Put, Reset, Synced
+from ._types import Delete, Event, Put, Reset
 
 
 @dataclass
@@ -32,6 +32,7 @@ class Replica:
         self._timeout = timeout
         self._mutex = threading.RLock()  # Guards `entries`.
         self.entries: dict[str, Put] = {}
+        self._pending: dict[str, Put | None] = {}  # The changes since the last `Synced`. None deletes a key.
         self.version = 0  # Counts the changes after the first load.
         self._synced_connection = 0  # The number of the connection that delivered the last `Synced`.
         self._ended = False
@@ -126,22 +127,27 @@ class Replica:
         self._waiters.cancel()
 
     async def _follow_stream(self) -> None:
-        pending: dict[str, Put | None] = {}  # The changes since the last `Synced`. None deletes a key.
-        while event := await self._stream.read_event():
-            match event:
-                case Reset():
-                    pending = dict.fromkeys(self.entries)
-                case Put():
-                    pending[event.key] = event
-                case Delete():
-                    pending[event.key] = None
-                case Synced():
-                    self._stream.end_stale_reads()  # A node that is cut off would serve them forever.
-                    self._publish(pending)
-                    pending = {}
+        while event := await self._stream.read_event(self._record_change):
+            if not self._record_change(event):
+                self._stream.end_stale_reads()  # A node that is cut off would serve them forever.
+                self._publish()
 
-    def _publish(self, pending: dict[str, Put | None]) -> None:
-        changes = {key: entry for key, entry in pending.items() if entry != self.entries.get(key)}
+    def _record_change(self, event: Event) -> bool:
+        """Returns False for a `Synced`, which changes nothing."""
+        if isinstance(event, Put):
+            self._pending[event.key] = event
+        elif isinstance(event, Delete):
+            self._pending[event.key] = None
+        elif isinstance(event, Reset):
+            self._pending = dict.fromkeys(self.entries)
+        else:
+            return False
+        return True
+
+    def _publish(self) -> None:
+        pending, self._pending = self._pending, {}
+        old = self.entries  # Comparing a `Put` with None is slow, and a first load has only new keys.
+        changes = {key: entry for key, entry in pending.items() if (entry != old[key] if key in old else entry is not None)}
         with self._mutex:
             for key, entry in changes.items():
                 if entry is None:

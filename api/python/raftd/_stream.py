@@ -1,18 +1,20 @@
 """A stream of events, which resumes on the next node after any failure."""
 
+import json
 import logging
 import math
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import replace
-from typing import Generic
+from itertools import filterfalse
+from typing import Any, Generic
 
 from ._http import Exchange
 from ._retry import Attempt, Failure, LateEvent, Retry
 from ._scope import Scope
-from ._sse import Parser
+from ._sse import Block, Parser
 from ._topics import E, Topic
 from ._transport import Request, Transport, encode_consistency, parse_object
 from ._types import Consistency, Response, Synced
@@ -21,6 +23,7 @@ MAX_SILENCE = 20.0  # Seconds. A node sends at least a comment every 15 s.
 FINAL_STATUSES = (401, 403, 422)  # The errors that end even a stream that has worked before.
 
 _logger = logging.getLogger("raftd")
+_decode_prefix = json.JSONDecoder().raw_decode
 
 
 class Stream(Generic[E]):
@@ -87,12 +90,16 @@ class Stream(Generic[E]):
             with self._reading:
                 self._disconnect()
 
-    async def read_event(self) -> E | None:
-        """Returns the next event, or None once closed. Raises Unavailable if the first exceeds the timeout, and at the deadline."""
+    async def read_event(self, consume: Callable[[E], bool] | None = None) -> E | None:
+        """Returns the next event, or None once closed. Raises Unavailable if the first exceeds the timeout, and at the deadline.
+
+        `consume` gets each event but the first of a connection, and returns True to have it skipped, which is much cheaper than a call
+        of this method. It must not skip a `Synced` or a result.
+        """
         self.transport.raise_if_inherited()
         try:
             with self._reading:
-                return await self._read_with_retries()
+                return await self._read_with_retries(consume)
         except Exception:
             self._scope.cancel()
             raise
@@ -100,12 +107,12 @@ class Stream(Generic[E]):
             if self._scope.cancelled:
                 self.close()
 
-    async def _read_with_retries(self) -> E | None:
+    async def _read_with_retries(self, consume: Callable[[E], bool] | None) -> E | None:
         retry = self._retry = self._retry or Retry(self.transport.rotation, min(self._timeout, self._deadline - time.monotonic()))
         while not self._scope.cancelled:
             reader = self._reader = self._reader or self._create_reader(retry)
             try:
-                event = await reader.read_event()
+                event = await reader.read_event(consume)
             except BaseException as error:
                 self._disconnect()
                 if not isinstance(error, Failure):
@@ -166,7 +173,7 @@ class _Reader(Generic[E]):
 
     def __init__(self, transport: Transport, topic: Topic[E], request: Request, attempt: Attempt, scope: Scope, deadline: float) -> None:
         self.attempt = replace(attempt, silence=min(attempt.silence, MAX_SILENCE), deadline=min(attempt.deadline, deadline))
-        self.last_id = request.headers.get("Last-Event-ID")
+        self._last_id: bytes | None = None
         self._transport = transport
         self._cluster = transport.cluster
         self._topic = topic
@@ -178,11 +185,17 @@ class _Reader(Generic[E]):
         self._cleanup = ExitStack()
         self._connection = self._cleanup.enter_context(transport.pool.borrow(attempt.node, scope))
 
+    @property
+    def last_id(self) -> str | None:
+        if self._last_id is None:
+            return self._request.headers.get("Last-Event-ID")
+        return self._last_id.decode("latin-1").replace("\r", "")  # It goes into a header.
+
     def close(self) -> None:
         self._transport.monitor.remove(self._connection)
         self._cleanup.close()
 
-    async def read_event(self) -> E:
+    async def read_event(self, consume: Callable[[E], bool] | None) -> E:
         """Returns the next event, or raises Failure."""
         first = self._response is None
         try:
@@ -190,7 +203,7 @@ class _Reader(Generic[E]):
                 self._response = await self._transport.send(self._request, self._cluster, self.attempt, self._connection)
             else:  # The attempt's limits last until the first event, because even a node without a leader responds with 200.
                 self._response.silence, self._response.deadline = MAX_SILENCE, self._deadline
-            while (event := next(self._events, None)) is None:
+            while (event := next(self._events if first or consume is None else filterfalse(consume, self._events), None)) is None:
                 if not (chunk := await self._response.read_chunk()):
                     raise ConnectionError("the stream has ended")
                 self._transport.monitor.record_contact(self.attempt.node)
@@ -206,20 +219,28 @@ class _Reader(Generic[E]):
         if isinstance(event, (Synced, Response)):
             self._transport.record_index(self._cluster, event.index)
 
-    def _decode(self, blocks: Iterator[dict[bytes, bytes]]) -> Iterator[E]:
-        for block in blocks:
-            event = self._parse_event(block)
-            if b"id" in block:
-                self.last_id = block[b"id"].decode("latin-1").replace("\r", "")  # It goes into a header.
+    def _decode(self, blocks: Iterator[Block]) -> Iterator[E]:
+        for name, event_id, text in blocks:
+            data = _parse_data(text or b"")
+            try:
+                if name == b"end":
+                    raise Failure(data["code"], data.get("detail", "the node has ended the stream"), data.get("status"), refusal=data.get("refusal"))
+                event = self._topic.parse_event(name, data)
+            except KeyError as member:
+                raise Failure("bad_response", f"an event lacks the member {member}") from None
+            if event_id is not None:
+                self._last_id = event_id
             if event is not None:
                 yield event
 
-    def _parse_event(self, block: dict[bytes, bytes]) -> E | None:
-        name = block.get(b"event")
-        data = parse_object(block.get(b"data", b"{}"))
-        try:
-            if name == b"end":
-                raise Failure(data["code"], data.get("detail", "the node has ended the stream"), data.get("status"), refusal=data.get("refusal"))
-            return self._topic.parse_event(name, data)
-        except KeyError as member:
-            raise Failure("bad_response", f"an event lacks the member {member}") from None
+
+def _parse_data(text: bytes) -> dict[str, Any]:
+    """Returns the same as `parse_object`. For a small object, that takes longer to look for an encoding and for white space than to parse."""
+    try:
+        decoded = text.decode()
+        value, end = _decode_prefix(decoded)
+        if end == len(decoded) and isinstance(value, dict):
+            return value
+    except ValueError:
+        pass
+    return parse_object(text)

@@ -5,6 +5,7 @@ from unittest import mock
 import raftd
 from harness import DEADLINE, wait_for
 from raftd import Put, Reset
+from raftd._monitor import Monitor
 from support import ClientTest, dead_url, problem, start, until_synced
 
 
@@ -68,6 +69,30 @@ class MirrorTest(ClientTest):
             with self.assertRaises(TypeError):
                 mirror["p/a"] = 1
         self.assertEqual((mirror, mirror.connected), ({"p/a": None}, False))
+
+    def test_resumes_after_the_last_whole_change_of_a_chunk(self):
+        def put(key, ending=""):
+            return f'event: put\nid: {key}\ndata: {{"key":"{key}","value":1,"modified":1}}{ending}\n\n'
+        for body in ("event: reset\ndata: {}\n\n" + put("a") + put("b") + put("malformed", ",{}") + put("late"),
+                     put("c") + put("d") + put("cut")[:-1],
+                     'event: delete\ndata: {"key":"a"}\n\n' + put("e") + 'event: synced\ndata: {"index":1}\n\n' + put("unsynced")):
+            self.rig.fault(status=200, forward=False, body=body)
+        self.rig.fault(hold=True, times=None)
+        with self.db.mirror("") as mirror:
+            self.wait_requests("watch", 4)
+            self.assertEqual(mirror, dict.fromkeys("bcde", 1))
+        self.assertEqual([request["headers"].get("last-event-id") for request in self.rig.requests("watch")[:4]], [None, "b", "d", "unsynced"])
+
+    def test_resumed_load_counts_as_a_working_stream_before_its_synced(self):
+        for body in "event: reset\nid: 1\ndata: {}\n\n", 'event: delete\nid: 2\ndata: {"key":"a"}\n\n':
+            self.rig.fault(status=200, forward=False, body=body)
+        self.rig.fault(hold=True, times=None)
+        with mock.patch.object(Monitor, "add", autospec=True) as add:
+            loaded = start(self.db.mirror, "", timeout=DEADLINE)
+            self.wait_requests("watch", 3)
+            self.assertEqual(add.call_count, 2, "the node of each connection is probed")
+        self.db.close()
+        self.assertRaises(raftd.Rejected, loaded)
 
     def test_sync_includes_all_earlier_writes(self):
         mirror = self.db.mirror("p/")
