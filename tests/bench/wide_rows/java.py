@@ -13,6 +13,7 @@ from wide_rows import Row, alternate
 HERE = Path(__file__).resolve().parent
 VALUE_BYTES = 1_000_000
 WARM_UP_ROUNDS = 8
+FIXED_HEAP = ["-Xms256m", "-Xmx256m", "-XX:+AlwaysPreTouch"]  # Otherwise the side during which the heap grows pays for its page faults.
 # The row's name, the part that its value repeats, and its goal. A plain read decodes no escapes and builds no maps.
 VALUES = [
     ("a get of 1 MB", "lorem ipsum ", 1.5),
@@ -38,7 +39,7 @@ def measure(rounds: int) -> Iterator[Row]:
         server = Raftd(1)
         stack.callback(server.stop)
         node, = server.start().cluster.nodes
-        command = ["java", "-cp", classes, "LargeReads", f"http://127.0.0.1:{node.port}", "large"]
+        command = ["java", *FIXED_HEAP, "-cp", classes, "LargeReads", f"http://127.0.0.1:{node.port}", "large"]
         reader = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         for name, part, goal in VALUES:
             value = part * (VALUE_BYTES // (len(encode(part * 2)) - len(encode(part))))

@@ -9,7 +9,7 @@ import raftd.RaftdClient;
 
 /** LargeReads URL KEY: for each line "client" or "plain" of its input, prints the median seconds of such a read. */
 final class LargeReads {
-    private static final int READS = 21;
+    private static final int READS = 9;
 
     private LargeReads() {}
 

@@ -125,6 +125,18 @@ final class HttpResponseTest {
     }
 
     @Test
+    void readsALargeBodyExactlyToItsEnd() throws IOException {
+        for (int length : List.of(1 << 20, (1 << 20) + 1, 5_000_000)) {
+            byte[] body = new byte[length];
+            random.nextBytes(body);
+            String head = OK + "Content-Length: " + length + "\r\n\r\n";
+            InputStream in = new ByteArrayInputStream(bytes(head + new String(body, ISO_8859_1) + "x"));
+            assertArrayEquals(body, HttpResponse.read(in).readBody());
+            assertEquals('x', in.read());
+        }
+    }
+
+    @Test
     void limitsTheBody() throws IOException {
         for (String text : List.of(OK + "Content-Length: 3\r\n\r\nabc", CHUNKED + "2\r\nab\r\n1\r\nc\r\n0\r\n\r\n",
                 OK + "\r\nabc")) {

@@ -50,6 +50,18 @@ final class JsonTest {
     }
 
     @Test
+    void aMemberEndsAfterAnyQuotesAndBracketsInItsStrings() {
+        for (String content : List.of("", "]", "}", "[{", "\\\"", "\\\\", "\\\\\\\"]", "\\\"}\\\\\\\\", "\\u005c")) {
+            for (String format : List.of("\"%s\"", "[[\"%s\"], [] ]", "{\"%s\":{\"b\":[]}}")) {
+                String value = format.formatted(content);
+                Json json = Json.parse("{\"a\":" + value + ",\"b\":1}");
+                assertEquals(value, json.get("a").orElseThrow().text());
+                assertEquals(OptionalLong.of(1), json.number("b"), value);
+            }
+        }
+    }
+
+    @Test
     void takesTheLastOfEqualNames() {
         assertEquals(OptionalLong.of(2), Json.parse("{\"a\":1,\"a\":2}").number("a"));
     }

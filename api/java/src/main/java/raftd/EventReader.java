@@ -119,7 +119,7 @@ final class EventReader {
 
     private static String decode(byte[] bytes) throws ProtocolException {
         try {
-            return Utf8.decode(bytes);
+            return Utf8.decode(bytes, bytes.length);
         } catch (CharacterCodingException e) {
             throw new ProtocolException("an event is not UTF-8");
         }

@@ -4,6 +4,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.ProtocolException;
+import java.util.Arrays;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -70,6 +71,9 @@ abstract class HttpBody extends InputStream {
     }
 
     private static final class FixedLength extends HttpBody {
+        /** The most bytes that are allocated before any has arrived. */
+        private static final int INITIAL_CAPACITY = 1 << 20;
+
         private final InputStream in;
         private long remaining;
 
@@ -101,7 +105,16 @@ abstract class HttpBody extends InputStream {
             if (remaining > limit) {
                 throw tooLarge(limit);
             }
-            return readNBytes((int) remaining);
+            // readNBytes(int) would read 8 KiB at a time, and each read of the connection starts a timer.
+            byte[] bytes = new byte[(int) Math.min(remaining, INITIAL_CAPACITY)];
+            int size = 0;
+            while (remaining > 0) {
+                if (size == bytes.length) {
+                    bytes = Arrays.copyOf(bytes, size + (int) Math.min(remaining, size));
+                }
+                size += readSome(bytes, size, bytes.length - size);
+            }
+            return bytes;
         }
     }
 

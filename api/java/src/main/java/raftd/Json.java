@@ -44,8 +44,10 @@ public final class Json {
 
     /** Returns the value of a text in UTF-8. Other bytes cause an {@link IllegalArgumentException}, too. */
     static Json parse(byte[] utf8, Codec codec) {
+        // A node's response ends with a line break. Dropping it from the text instead would take a copy of all the rest.
+        int length = utf8.length > 0 && utf8[utf8.length - 1] == '\n' ? utf8.length - 1 : utf8.length;
         try {
-            return parse(Utf8.decode(utf8), codec);
+            return parse(Utf8.decode(utf8, length), codec);
         } catch (CharacterCodingException e) {
             throw new IllegalArgumentException("invalid JSON: the text is not UTF-8", e);
         }
@@ -109,7 +111,7 @@ public final class Json {
     /** Returns the elements of this array, or none if this is no array. */
     List<Json> elements() {
         List<Json> elements = new ArrayList<>();
-        JsonScanner scanner = new JsonScanner(text);
+        JsonScanner scanner = JsonScanner.ofValid(text);
         if (scanner.next() == JsonScanner.Token.BEGIN_ARRAY) {
             while (scanner.nextValue() != JsonScanner.Token.END_ARRAY) {
                 elements.add(new Json(scanner.token(), codec));

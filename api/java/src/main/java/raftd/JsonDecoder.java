@@ -82,7 +82,8 @@ final class JsonDecoder {
         if (isNumber(json) && NUMBERS.containsKey(boxed)) {
             return NUMBERS.get(boxed).apply(json.text());
         }
-        Object value = decodeUntyped(json.text());
+        String text = json.text();
+        Object value = text.charAt(0) == '"' ? JsonScanner.unquote(text, 0, text.length()) : decodeUntyped(text);
         if (boxed == Character.class && value instanceof String string && string.length() == 1) {
             return string.charAt(0);
         }
@@ -98,7 +99,7 @@ final class JsonDecoder {
         // For each open level, the function that adds a value to it. A list ignores the name.
         Deque<BiConsumer<String, Object>> open = new ArrayDeque<>();
         open.push((ignored, value) -> root.add(value));
-        JsonScanner scanner = new JsonScanner(text);
+        JsonScanner scanner = JsonScanner.ofValid(text);
         String name = null;
         for (Token token = scanner.next(); token != Token.END; token = scanner.next()) {
             switch (token) {

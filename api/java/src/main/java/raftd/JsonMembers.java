@@ -21,7 +21,7 @@ final class JsonMembers {
     JsonMembers(String text) {
         int[] found = new int[INITIAL_MEMBERS * STRIDE];
         int used = 0;
-        JsonScanner scanner = new JsonScanner(text);
+        JsonScanner scanner = JsonScanner.ofValid(text);
         if (scanner.next() == JsonScanner.Token.BEGIN_OBJECT) {
             while (scanner.next() == JsonScanner.Token.NAME) {
                 if (used == found.length) {

@@ -24,6 +24,8 @@ final class JsonScanner {
     private static final String ESCAPED_CHARACTERS = "\"\\/\b\f\n\r\t";
 
     private final String text;
+    /** Whether the text has passed validation, so that strings and nested values need only be skipped. */
+    private final boolean isValid;
     /** For each open level, whether it is an object. */
     private final BitSet objects = new BitSet();
     private State state = State.BEFORE_VALUE;
@@ -32,13 +34,19 @@ final class JsonScanner {
     private int start;
     private int end;
 
-    JsonScanner(String text) {
+    private JsonScanner(String text, boolean isValid) {
         this.text = text;
+        this.isValid = isValid;
+    }
+
+    /** Returns a scanner for a text that {@link #validate} has accepted, or for a value in it. */
+    static JsonScanner ofValid(String text) {
+        return new JsonScanner(text, true);
     }
 
     /** Validates a text, and returns it without the white space around its value. */
     static String validate(String text) {
-        JsonScanner scanner = new JsonScanner(text);
+        JsonScanner scanner = new JsonScanner(text, false);
         scanner.nextValue();
         String value = scanner.token();
         scanner.next();
@@ -97,6 +105,9 @@ final class JsonScanner {
         int level = depth;
         Token first = next();
         int firstStart = start;
+        if (isValid && depth > level) {
+            skipToClosingBracket();
+        }
         while (depth > level) {
             next();
         }
@@ -122,6 +133,34 @@ final class JsonScanner {
     /** Returns the content of the current token, which is a name or a string. */
     String string() {
         return unquote(text, start, end);
+    }
+
+    /** Skips the content of the array or object that has just begun, in a valid text. */
+    private void skipToClosingBracket() {
+        int at = position;
+        for (int open = 1; open > 0; at++) {
+            switch (text.charAt(at)) {
+                case '"' -> at = findClosingQuote(at);
+                case '{', '[' -> open++;
+                case '}', ']' -> open--;
+                default -> { }
+            }
+        }
+        position = at - 1;
+    }
+
+    /** Returns the offset of the quote that ends a valid string. A search is many times as fast as a loop. */
+    private int findClosingQuote(int openingQuote) {
+        int quote = openingQuote;
+        int backslashes;
+        do {
+            quote = text.indexOf('"', quote + 1);
+            backslashes = 0;
+            while (text.charAt(quote - backslashes - 1) == '\\') {
+                backslashes++;
+            }
+        } while (backslashes % 2 == 1);
+        return quote;
     }
 
     private Token scanName() {
@@ -212,14 +251,16 @@ final class JsonScanner {
     }
 
     private Token scanString() {
+        if (isValid) {
+            position = findClosingQuote(position) + 1;
+            return Token.STRING;
+        }
         position++;
-        for (int c = peek(); c != '"'; c = peek()) {
+        for (int c = skipPlainCharacters(); c != '"'; c = skipPlainCharacters()) {
             if (c == '\\') {
                 scanEscape();
             } else if (c < ' ') {
                 throw expected(c == END_OF_TEXT ? "a closing quote" : "a closing quote or an escape");
-            } else if (!Character.isSurrogate((char) c)) {
-                position++;
             } else if (Character.isSupplementaryCodePoint(text.codePointAt(position))) {
                 position += 2;
             } else {
@@ -228,6 +269,19 @@ final class JsonScanner {
         }
         position++;
         return Token.STRING;
+    }
+
+    /** Skips the characters of a string that need no further check, and returns the next one. */
+    private int skipPlainCharacters() {
+        for (int at = position; at < text.length(); at++) {
+            char c = text.charAt(at);
+            if (c < ' ' || c == '"' || c == '\\' || Character.isSurrogate(c)) {
+                position = at;
+                return c;
+            }
+        }
+        position = text.length();
+        return END_OF_TEXT;
     }
 
     private void scanEscape() {

@@ -10,12 +10,12 @@ final class Utf8 {
 
     private Utf8() {}
 
-    /** Returns the text of the bytes, or throws if they are not UTF-8. */
-    static String decode(byte[] bytes) throws CharacterCodingException {
-        String text = new String(bytes, StandardCharsets.UTF_8);
+    /** Returns the text of the first {@code length} bytes, or throws if they are not UTF-8. */
+    static String decode(byte[] bytes, int length) throws CharacterCodingException {
+        String text = new String(bytes, 0, length, StandardCharsets.UTF_8);
         if (text.indexOf(REPLACEMENT) < 0) {
             return text; // A CharsetDecoder is slower, and needs more memory.
         }
-        return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+        return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes, 0, length)).toString();
     }
 }
