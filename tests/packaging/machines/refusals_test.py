@@ -180,7 +180,10 @@ class RefusalsTest(FleetTest):
         def check_refusal(voters):
             node1.run("sed -i.old s/.*/a-token-of-node-two/ /etc/raftd/admin.token")
             self.wait_for_output(node1, "raftctl --endpoints https://node1:8001 members", "the token is unknown")
-            self.wait_for_success(node1, "raftctl --endpoints https://node2:8001 put color blue")
+            # raftctl would send the write to the leader, which may be node 1.
+            self.wait_for_success(self.desk, """curl --fail-with-body --cacert trusted.pem -H 'Authorization: Bearer a-token-of-node-two' \\
+                -X PUT -d blue https://node2:8001/v1/kv/color""")
+            self.wait_for_output(node1, "raftd probe https://node2:8001", "ready true")
             self.assert_refuses(node1, "raftd-node join --yes", f"only 1 of {voters} voters are ready without this node")
             node1.run("mv /etc/raftd/admin.token.old /etc/raftd/admin.token")
             self.wait_for_success(node1, "raftctl --endpoints https://node1:8001 members")
