@@ -44,7 +44,7 @@ public final class Json {
 
     /** Returns the value of a text in UTF-8. Other bytes cause an {@link IllegalArgumentException}, too. */
     static Json parse(byte[] utf8, Codec codec) {
-        // A node's response ends with a line break. Dropping it from the text instead would take a copy of all the rest.
+        // A node's response ends with a line break. Dropping it from the text instead would copy all the rest.
         int length = utf8.length > 0 && utf8[utf8.length - 1] == '\n' ? utf8.length - 1 : utf8.length;
         try {
             return parse(Utf8.decode(utf8, length), codec);
