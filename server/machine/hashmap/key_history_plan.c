@@ -28,10 +28,37 @@ static uint64_t find_first_index(const struct key_history *history, const struct
                                  uint64_t utc_ms) {
     uint64_t index = UINT64_MAX;
     struct key_history_walk walk = key_history_walk_open(history, range);
-    for (const struct key_history_change *change; (change = key_history_walk_next(&walk)) != nullptr;) {
-        index = change->at.utc_ms >= utc_ms ? MIN(index, change->at.index) : index;
+    for (const struct key_history_block *block; (block = key_history_walk_next_block(&walk)) != nullptr;) {
+        if (block->newest.utc_ms < utc_ms) {
+            continue;
+        }
+        for (const struct key_history_change *change; (change = key_history_walk_next_change(&walk)) != nullptr;) {
+            index = change->at.utc_ms >= utc_ms ? MIN(index, change->at.index) : index;
+        }
     }
     return index;
+}
+
+/* Adds the range's changes from the index `first` on. Returns the index of its last earlier change, but at least `floor`.
+ */
+static uint64_t collect_changes(const struct key_history *history, uint64_t first, uint64_t floor,
+                                struct key_history_plan *plan) {
+    uint64_t last_kept = floor;
+    struct key_history_walk walk = key_history_walk_open(history, &plan->range);
+    for (const struct key_history_block *block; (block = key_history_walk_next_block(&walk)) != nullptr;) {
+        if (block->newest.index <= last_kept) {
+            continue;
+        }
+        for (const struct key_history_change *change; (change = key_history_walk_next_change(&walk)) != nullptr;) {
+            if (change->at.index < first) {
+                last_kept = MAX(last_kept, change->at.index);
+                continue;
+            }
+            plan->changes = memory_grow(plan->changes, &plan->capacity, plan->count + 1, sizeof *plan->changes);
+            plan->changes[plan->count++] = change;
+        }
+    }
+    return last_kept;
 }
 
 static int compare_changes(const void *left, const void *right) {
@@ -89,22 +116,12 @@ bool key_history_plan_make(const struct hashmap *map, const struct hashmap_comma
         .range = {.key = {command->key.bytes, command->key.size}, .is_prefix = command->kind->by_prefix}};
     read_except(revert->except, out_plan);
     const uint64_t first = revert->by_time ? find_first_index(history, &out_plan->range, revert->before) : revert->before;
-    uint64_t last_kept = 0;
-    out_plan->walk = key_history_walk_open(history, &out_plan->range);
-    for (const struct key_history_change *change; (change = key_history_walk_next(&out_plan->walk)) != nullptr;) {
-        if (change->at.index < first) {
-            last_kept = MAX(last_kept, change->at.index);
-            continue;
-        }
-        out_plan->changes =
-            memory_grow(out_plan->changes, &out_plan->capacity, out_plan->count + 1, sizeof *out_plan->changes);
-        out_plan->changes[out_plan->count++] = change;
-    }
-    const struct key_history_mark lost = out_plan->walk.lost;
+    out_plan->loss = key_history_find_loss(history, &out_plan->range);
+    const struct key_history_mark lost = out_plan->loss.mark;
     if (first <= lost.index || (revert->by_time && revert->before <= lost.utc_ms)) {
         return false;
     }
-    out_plan->unrecorded_from = revert->by_time ? MAX(last_kept, lost.index) + 1 : first;
+    out_plan->unrecorded_from = collect_changes(history, first, revert->by_time ? lost.index : first - 1, out_plan) + 1;
     keep_first_changes(out_plan);
     find_writes(map, out_plan);
     return true;

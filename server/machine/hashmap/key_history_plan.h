@@ -9,7 +9,7 @@ struct key_history_plan {
     struct key_history_range range;
     struct json_span except[HASHMAP_EXCEPT_KEYS_MAX];
     char *except_bytes;
-    struct key_history_walk walk; /* It has ended. */
+    struct key_history_loss loss;
     /* An unrecorded change from this index on may belong to what is undone. */
     uint64_t unrecorded_from;
 
@@ -26,7 +26,7 @@ struct key_history_plan {
     bool is_revertible; /* The history is sure to keep the revert's own changes. */
 };
 
-/* Returns false, with the cause in `walk`, if the history does not reach back far enough. The caller clears the plan in
+/* Returns false, with the cause in `loss`, if the history does not reach back far enough. The caller clears the plan in
  * either case. */
 bool key_history_plan_make(const struct hashmap *map, const struct hashmap_command *command,
                            struct key_history_plan *out_plan);

@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 bool key_history_read_range(const struct operation *query, struct operation_text *out_key, bool *out_is_prefix,
                             struct machine_output why) {
@@ -26,7 +25,8 @@ enum { AFTER_SIZE = sizeof "18446744073709551615" };
 
 struct page {
     uint64_t limit;
-    uint64_t after; /* The page has only lower serials. */
+    uint64_t after;      /* The page has only lower serials. */
+    uint64_t serial_min; /* The page is full without lower serials. */
     /* Newest first. There are more than `limit` if another page follows. */
     const struct key_history_change **changes;
     size_t count;
@@ -50,30 +50,35 @@ static int compare_newest_first(const void *left, const void *right) {
     return (left_serial < right_serial) - (left_serial > right_serial);
 }
 
-/* Sorts only the newest changes of each share. */
-static void fill_page(struct page *page, struct key_history_walk *walk) {
-    const size_t wanted = (size_t)page->limit + 1;
-    size_t share = walk->share;
-    size_t share_begin = 0; /* Where its changes begin in the page. */
-    for (const struct key_history_change *change; (change = key_history_walk_next(walk)) != nullptr;) {
-        if (change->serial >= page->after) {
-            continue;
-        }
-        if (walk->share != share) {
-            share = walk->share;
-            share_begin = page->count;
-        }
-        if (page->count - share_begin == 2 * wanted) {
-            page->count -= wanted;
-            memcpy(page->changes + share_begin, page->changes + page->count, wanted * sizeof *page->changes);
-        }
-        page->changes = memory_grow(page->changes, &page->capacity, page->count + 1, sizeof *page->changes);
-        page->changes[page->count++] = change;
-    }
+/* Sorts the page, and drops the changes that it does not need. */
+static void trim_page(struct page *page) {
     if (page->count > 0) {
         qsort(page->changes, page->count, sizeof *page->changes, compare_newest_first);
     }
-    page->lost = walk->lost;
+    if (page->count > page->limit) {
+        page->count = (size_t)page->limit + 1;
+        page->serial_min = page->changes[page->limit]->serial;
+    }
+}
+
+static void fill_page(struct page *page, const struct key_history *history, const struct key_history_range *range) {
+    struct key_history_walk walk = key_history_walk_open(history, range);
+    for (const struct key_history_block *block; (block = key_history_walk_next_block(&walk)) != nullptr;) {
+        if (block->first_serial >= page->after || block->last_serial < page->serial_min) {
+            continue;
+        }
+        for (const struct key_history_change *change; (change = key_history_walk_next_change(&walk)) != nullptr;) {
+            if (change->serial < page->after && change->serial >= page->serial_min) {
+                page->changes = memory_grow(page->changes, &page->capacity, page->count + 1, sizeof *page->changes);
+                page->changes[page->count++] = change;
+            }
+        }
+        if (page->count > 2 * page->limit) {
+            trim_page(page);
+        }
+    }
+    trim_page(page);
+    page->lost = key_history_find_loss(history, range).mark;
 }
 
 static void write_change(const struct key_history_change *change, struct json_writer *writer) {
@@ -134,8 +139,7 @@ enum machine_verdict key_history_query(const struct hashmap *map, const struct o
         return operation_refuse(result, HASHMAP_HAS_NO_HISTORY);
     }
     range.key = (struct json_span){key.bytes, key.size};
-    struct key_history_walk walk = key_history_walk_open(map->history, &range);
-    fill_page(&page, &walk);
+    fill_page(&page, map->history, &range);
     struct json_writer writer = {};
     write_page(map->history, &page, &writer);
     operation_move(result, &writer);

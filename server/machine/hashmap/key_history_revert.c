@@ -26,17 +26,17 @@ static void say_quoted(struct machine_output why, struct json_span key) {
     operation_say(why, is_cut ? "..." : "");
 }
 
-static enum machine_verdict refuse_revert(const struct key_history_walk *walk, struct machine_output why) {
+static enum machine_verdict refuse_revert(const struct key_history_loss *loss, struct machine_output why) {
     static const char *const causes[] = {[KEY_HISTORY_PURGED] = ", because of a purge of the key ",
                                          [KEY_HISTORY_PREFIX_DELETED] = ", because of a large deletion of the prefix ",
                                          [KEY_HISTORY_GAP] = ", because of many changes of the key "};
     char time[UTC_TEXT_SIZE];
-    utc_text(walk->lost.utc_ms + 1, time);
+    utc_text(loss->mark.utc_ms + 1, time);
     operation_format(why, "nothing was changed: the history is complete only since index %" PRIu64 " (%s)",
-                     walk->lost.index + 1, time);
-    if (walk->blocker != nullptr) {
-        operation_say(why, causes[walk->blocker->kind]);
-        say_quoted(why, key_history_change_key(walk->blocker));
+                     loss->mark.index + 1, time);
+    if (loss->blocker != nullptr) {
+        operation_say(why, causes[loss->blocker->kind]);
+        say_quoted(why, key_history_change_key(loss->blocker));
     }
     return MACHINE_REFUSED;
 }
@@ -151,7 +151,7 @@ enum machine_verdict key_history_revert(struct hashmap *map, const struct hashma
                                         struct machine_output result) {
     struct key_history_plan plan;
     const enum machine_verdict verdict =
-        key_history_plan_make(map, command, &plan) ? MACHINE_DONE : refuse_revert(&plan.walk, result);
+        key_history_plan_make(map, command, &plan) ? MACHINE_DONE : refuse_revert(&plan.loss, result);
     if (verdict == MACHINE_DONE) {
         write_result(map, &plan, result);
         if (!command->revert.dry_run) {

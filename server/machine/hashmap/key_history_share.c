@@ -32,6 +32,7 @@ static void link_block(struct key_history_share *share, struct key_history_block
         share->newest->next = block;
     }
     block->next = nullptr;
+    block->previous = share->newest;
     share->newest = block;
 }
 
@@ -42,6 +43,8 @@ static struct key_history_block *unlink_block(struct key_history_share *share) {
     if (share->oldest == nullptr) {
         free(share->slot_bytes);
         *share = (struct key_history_share){.lost = share->lost};
+    } else {
+        share->oldest->previous = nullptr;
     }
     return block;
 }
@@ -64,11 +67,15 @@ struct key_history_change *key_history_share_append(struct key_history_share *sh
         const size_t usual = (size_t)MIN(MAX(share->bytes / BLOCK_DIVISOR, BLOCK_BYTES_MIN), BLOCK_BYTES_MAX);
         const size_t capacity = MAX(size, usual);
         block = memory_alloc(sizeof *block);
-        *block = (struct key_history_block){.references = 1, .capacity = capacity, .bytes = memory_alloc(capacity)};
+        *block = (struct key_history_block){
+            .references = 1, .capacity = capacity, .bytes = memory_alloc(capacity), .first_serial = head->serial};
         link_block(share, block);
     }
     struct key_history_change *change = memcpy(block->bytes + block->end, head, sizeof *head);
     block->end += size;
+    block->last_serial = head->serial;
+    key_history_mark_raise(&block->newest, head->at);
+    block->has_stub |= !key_history_change_has_values(head);
     key_history_block_prefetch(block, block->end);
     count_change(share, head);
     return change;

@@ -77,11 +77,17 @@ static inline bool key_history_change_has_values(const struct key_history_change
 
 struct key_history_block {
     struct key_history_block *next;
+    struct key_history_block *previous;
     size_t references; /* The share's, and one for each frozen span. */
     size_t begin;      /* The changes are in bytes[begin] to bytes[end - 1]. There is at least one. */
     size_t end;
     size_t capacity;
     char *bytes; /* Owned. */
+    /* These let a search skip the block. They also cover the changes that were removed from it. */
+    uint64_t first_serial;
+    uint64_t last_serial;
+    struct key_history_mark newest; /* Covers all changes but gaps. */
+    bool has_stub;                  /* A change has no values. */
 };
 
 /* Zero-initialise before use. */

@@ -31,50 +31,88 @@ struct key_history_shares key_history_range_find_shares(const struct key_history
     return (struct key_history_shares){share, share + 1};
 }
 
-static void note_loss(struct key_history_walk *walk, struct key_history_mark lost,
-                      const struct key_history_change *blocker) {
-    if (lost.index > walk->lost.index) {
-        walk->blocker = blocker;
+static bool includes_change(const struct key_history_range *range, const struct key_history_change *change) {
+    const struct json_span key = key_history_change_key(change);
+    return change->kind == KEY_HISTORY_PREFIX_DELETED ? overlaps_prefix(range, key) : key_history_range_has(range, key);
+}
+
+/* Returns the range's next change in `block`, or nullptr once the cursor has left that. */
+static const struct key_history_change *find_in_block(const struct key_history_range *range,
+                                                      const struct key_history_block *block,
+                                                      struct key_history_cursor *cursor) {
+    if (cursor->block == block && cursor->offset == 0) {
+        work_count(0, block->end - block->begin);
     }
-    key_history_mark_raise(&walk->lost, lost);
-}
-
-static void enter_share(struct key_history_walk *walk, size_t number) {
-    const struct key_history_share *share = &walk->history->shares[number];
-    walk->share = number;
-    walk->cursor = key_history_share_open(share);
-    note_loss(walk, share->lost, nullptr);
-    work_count(0, share->bytes);
-}
-
-struct key_history_walk key_history_walk_open(const struct key_history *history, const struct key_history_range *range) {
-    const struct key_history_shares shares = key_history_range_find_shares(range);
-    struct key_history_walk walk = {.history = history, .range = range, .share_end = shares.end};
-    enter_share(&walk, shares.first);
-    return walk;
-}
-
-static const struct key_history_change *next_in_share(struct key_history_walk *walk) {
-    for (const struct key_history_change *change; (change = key_history_cursor_next(&walk->cursor)) != nullptr;) {
-        const struct json_span key = key_history_change_key(change);
-        if (change->kind == KEY_HISTORY_PREFIX_DELETED ? !overlaps_prefix(walk->range, key)
-                                                       : !key_history_range_has(walk->range, key)) {
-            continue;
-        }
-        if (!key_history_change_has_values(change)) {
-            note_loss(walk, change->at, change);
-        }
-        if (change->kind != KEY_HISTORY_GAP) {
+    while (cursor->block == block) {
+        const struct key_history_change *change = key_history_cursor_next(cursor);
+        if (includes_change(range, change)) {
             return change;
         }
     }
     return nullptr;
 }
 
-const struct key_history_change *key_history_walk_next(struct key_history_walk *walk) {
-    const struct key_history_change *change;
-    while ((change = next_in_share(walk)) == nullptr && walk->share != KEY_HISTORY_WIDE_SHARE) {
-        enter_share(walk, walk->share + 1 < walk->share_end ? walk->share + 1 : KEY_HISTORY_WIDE_SHARE);
+/* -- The loss -- */
+
+static void note_loss(struct key_history_loss *loss, struct key_history_mark lost,
+                      const struct key_history_change *blocker) {
+    if (lost.index > loss->mark.index) {
+        loss->blocker = blocker;
     }
+    key_history_mark_raise(&loss->mark, lost);
+}
+
+/* Goes oldest first, so that the blocker does not depend on where a block ends. */
+static void add_share_loss(const struct key_history_share *share, const struct key_history_range *range,
+                           struct key_history_loss *loss) {
+    note_loss(loss, share->lost, nullptr);
+    for (const struct key_history_block *block = share->oldest; block != nullptr; block = block->next) {
+        work_count(1, 0);
+        if (!block->has_stub) {
+            continue;
+        }
+        struct key_history_cursor cursor = {.block = block};
+        for (const struct key_history_change *change; (change = find_in_block(range, block, &cursor)) != nullptr;) {
+            if (!key_history_change_has_values(change)) {
+                note_loss(loss, change->at, change);
+            }
+        }
+    }
+}
+
+struct key_history_loss key_history_find_loss(const struct key_history *history, const struct key_history_range *range) {
+    const struct key_history_shares shares = key_history_range_find_shares(range);
+    struct key_history_loss loss = {};
+    for (size_t i = shares.first; i < shares.end; i++) {
+        add_share_loss(&history->shares[i], range, &loss);
+    }
+    add_share_loss(&history->shares[KEY_HISTORY_WIDE_SHARE], range, &loss);
+    return loss;
+}
+
+/* -- The walk -- */
+
+struct key_history_walk key_history_walk_open(const struct key_history *history, const struct key_history_range *range) {
+    const struct key_history_shares shares = key_history_range_find_shares(range);
+    return (struct key_history_walk){.history = history, .range = range, .share = shares.first, .share_end = shares.end};
+}
+
+const struct key_history_block *key_history_walk_next_block(struct key_history_walk *walk) {
+    const struct key_history_share *shares = walk->history->shares;
+    walk->block = walk->block != nullptr ? walk->block->previous : shares[walk->share].newest;
+    while (walk->block == nullptr && walk->share != KEY_HISTORY_WIDE_SHARE) {
+        walk->share = walk->share + 1 < walk->share_end ? walk->share + 1 : KEY_HISTORY_WIDE_SHARE;
+        walk->block = shares[walk->share].newest;
+    }
+    walk->cursor = (struct key_history_cursor){.block = walk->block};
+    work_count(1, 0);
+    return walk->block;
+}
+
+const struct key_history_change *key_history_walk_next_change(struct key_history_walk *walk) {
+    const struct key_history_change *change;
+    do {
+        change = find_in_block(walk->range, walk->block, &walk->cursor);
+    } while (change != nullptr && change->kind == KEY_HISTORY_GAP);
     return change;
 }
