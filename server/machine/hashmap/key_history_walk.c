@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool starts_with(struct json_span key, struct json_span prefix) {
-    return key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0;
+/* Compares the last byte first, because the keys of a share begin alike. */
+static inline bool starts_with(struct json_span key, struct json_span prefix) {
+    return prefix.size == 0 || (key.size >= prefix.size && key.data[prefix.size - 1] == prefix.data[prefix.size - 1] &&
+                                memcmp(key.data, prefix.data, prefix.size) == 0);
 }
 
 static int compare_keys(const void *left, const void *right) {
@@ -43,13 +45,14 @@ static const struct key_history_change *find_in_block(const struct key_history_r
     if (cursor->block == block && cursor->offset == 0) {
         work_count(0, block->end - block->begin);
     }
-    while (cursor->block == block) {
-        const struct key_history_change *change = key_history_cursor_next(cursor);
-        if (includes_change(range, change)) {
-            return change;
-        }
+    struct key_history_cursor at = *cursor; /* A copy stays in registers. */
+    const struct key_history_change *found = nullptr;
+    while (found == nullptr && at.block == block) {
+        const struct key_history_change *change = key_history_cursor_next(&at);
+        found = includes_change(range, change) ? change : nullptr;
     }
-    return nullptr;
+    *cursor = at;
+    return found;
 }
 
 /* -- The loss -- */
