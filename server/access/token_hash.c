@@ -4,7 +4,6 @@
 #include "server/base/text.h"
 
 #include <gnutls/crypto.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 struct token_hash token_hash_compute(const void *bytes, size_t size) {
@@ -21,9 +20,12 @@ int token_hash_compare(const void *left, const void *right) {
 }
 
 void token_hash_format(const struct token_hash *hash, char out_text[TOKEN_HASH_DIGITS + 1]) {
+    static const char digits[] = "0123456789abcdef"; /* snprintf would take most of the time of a list. */
     for (size_t i = 0; i < sizeof hash->bytes; i++) {
-        snprintf(&out_text[2 * i], sizeof "ff", "%02x", hash->bytes[i]);
+        *out_text++ = digits[hash->bytes[i] / 16];
+        *out_text++ = digits[hash->bytes[i] % 16];
     }
+    *out_text = '\0';
 }
 
 bool token_hash_parse(const char *text, struct token_hash *out_hash) {
