@@ -6,15 +6,27 @@
 #include <assert.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { GAP = 2, WIDTH_MAX = 200 /* A longer cell pushes the rest of its row aside. */ };
+
+/* Takes ownership of `text`. */
+static void add_cell(struct table *table, char *text) {
+    for (char *at = text; *at != '\0'; at++) {
+        if ((unsigned char)*at < ' ' || *at == 0x7F) {
+            *at = '?';
+        }
+    }
+    table->cells = memory_grow(table->cells, &table->capacity, table->count + 1, sizeof *table->cells);
+    table->cells[table->count++] = text;
+}
 
 void table_row(struct table *table, ...) {
     va_list cells;
     size_t before = table->count;
     va_start(cells, table);
     for (const char *cell; (cell = va_arg(cells, const char *)) != NULL;) {
-        table_cell(table, "%s", cell);
+        table_add_text(table, cell);
     }
     va_end(cells);
     if (before == 0) {
@@ -30,13 +42,11 @@ void table_cell(struct table *table, const char *format, ...) {
         abort(); /* Out of memory. */
     }
     va_end(arguments);
-    for (char *at = text; *at != '\0'; at++) {
-        if ((unsigned char)*at < ' ' || *at == 0x7F) {
-            *at = '?';
-        }
-    }
-    table->cells = memory_grow(table->cells, &table->capacity, table->count + 1, sizeof *table->cells);
-    table->cells[table->count++] = text;
+    add_cell(table, text);
+}
+
+void table_add_text(struct table *table, const char *text) {
+    add_cell(table, memory_text(text, strlen(text)));
 }
 
 /* Returns the number of UTF-8 characters, at most WIDTH_MAX. */
@@ -64,7 +74,10 @@ void table_print(struct table *table, FILE *file) {
         for (size_t i = 0; i < table->columns; i++) {
             if (i < used) {
                 const char *cell = table->cells[row + i];
-                fprintf(file, "%s%*s", cell, i + 1 == used ? 0 : (int)(widths[i] + GAP - measure_cell(cell)), "");
+                fputs(cell, file);
+                for (size_t blanks = i + 1 == used ? 0 : widths[i] + GAP - measure_cell(cell); blanks > 0; blanks--) {
+                    putc_unlocked(' ', file);
+                }
             }
             free(table->cells[row + i]);
         }

@@ -16,6 +16,7 @@ struct table {
 void table_row(struct table *table, ...) __attribute__((sentinel));
 /* The same with cells one by one. */
 __attribute__((format(printf, 2, 3))) void table_cell(struct table *table, const char *format, ...);
+void table_add_text(struct table *table, const char *text);
 
 /* Prints it and frees what it holds. Control characters become question marks. */
 void table_print(struct table *table, FILE *file);

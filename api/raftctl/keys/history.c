@@ -19,50 +19,73 @@ static const char *format_value(struct json_span value, char out_text[OUTPUT_NAM
     return out_text;
 }
 
+/* The members of an entry. A missing one has no data. */
+struct change {
+    struct json_span key, prefix, index, utc_ms, by, previous, value, purged, expires;
+};
+
+static struct change parse_change(struct json_span entry) {
+    struct change change = {};
+    const struct {
+        const char *name;
+        struct json_span *value;
+    } members[] = {{"key", &change.key},       {"index", &change.index},       {"utc_ms", &change.utc_ms},
+                   {"value", &change.value},   {"previous", &change.previous}, {"by", &change.by},
+                   {"prefix", &change.prefix}, {"purged", &change.purged},     {"expires", &change.expires}};
+    if (json_type(entry) != JSON_OBJECT) {
+        return change;
+    }
+    struct json_span name, value;
+    for (struct json_cursor cursor = json_open(entry); json_next_member(&cursor, &name, &value);) {
+        for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+            if (json_string_is(name, members[i].name)) {
+                *members[i].value = value;
+                break;
+            }
+        }
+    }
+    return change;
+}
+
 /* Returns the word for a change that has no value. */
-static const char *describe_change(struct json_span entry) {
-    struct json_span prefix;
-    if (json_member(entry, "prefix", &prefix)) {
+static const char *describe_change(const struct change *change) {
+    if (change->prefix.data != nullptr) {
         return "deleted by prefix; too large to keep";
     }
-    if (json_member_true(entry, "purged")) {
+    if (json_span_is(change->purged, "true")) {
         return "purged";
     }
-    return json_member_true(entry, "expires") ? "got a TTL" : "deleted";
+    return json_span_is(change->expires, "true") ? "got a TTL" : "deleted";
 }
 
 /* Adds a string, escaped for a terminal, or "-" if it is missing. */
 static void add_string(struct table *table, struct json_span string) {
     char *text = output_format_string(string);
-    table_cell(table, "%s", text != nullptr ? text : "-");
+    table_add_text(table, text != nullptr ? text : "-");
     free(text);
 }
 
 static void add_change(struct table *table, struct json_span entry) {
+    const struct change change = parse_change(entry);
     uint64_t index = 0, utc_ms = 0;
     char time[UTC_TEXT_SIZE] = "-";
-    (void)json_member_uint64(entry, "index", UINT64_MAX, &index);
-    if (json_member_uint64(entry, "utc_ms", INT64_MAX, &utc_ms)) {
+    if (change.index.data != nullptr) {
+        (void)json_number_uint64(change.index, UINT64_MAX, &index);
+    }
+    if (change.utc_ms.data != nullptr && json_number_uint64(change.utc_ms, INT64_MAX, &utc_ms)) {
         utc_text(utc_ms, time);
     }
     table_cell(table, "%" PRIu64, index);
-    table_cell(table, "%s", time);
+    table_add_text(table, time);
+    add_string(table, change.by);
+    add_string(table, change.key.data != nullptr ? change.key : change.prefix);
 
-    struct json_span author = {}, key = {};
-    (void)json_member(entry, "by", &author);
-    if (!json_member(entry, "key", &key)) {
-        (void)json_member(entry, "prefix", &key);
-    }
-    add_string(table, author);
-    add_string(table, key);
-
-    struct json_span value, previous;
     char value_text[OUTPUT_NAME_SIZE], previous_text[OUTPUT_NAME_SIZE];
-    const char *change = json_member(entry, "value", &value) ? format_value(value, value_text) : describe_change(entry);
-    if (json_member(entry, "previous", &previous)) {
-        table_cell(table, "%s (was %s)", change, format_value(previous, previous_text));
+    const char *text = change.value.data != nullptr ? format_value(change.value, value_text) : describe_change(&change);
+    if (change.previous.data != nullptr) {
+        table_cell(table, "%s (was %s)", text, format_value(change.previous, previous_text));
     } else {
-        table_cell(table, "%s", change);
+        table_add_text(table, text);
     }
 }
 
