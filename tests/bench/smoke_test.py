@@ -1,8 +1,10 @@
 """The load program reads what a server may say, every cell measures something, and what is made of figures is right."""
 
 import base64
+import importlib
 import json
 import os
+import pkgutil
 import re
 import shutil
 import socket
@@ -22,7 +24,6 @@ import distant
 import expiry
 import flame
 import gateway
-import du
 import go
 import goals
 import grpc
@@ -41,14 +42,17 @@ import program_watches
 import programs
 import releases
 import replay
-import sync
 import tabs
 import tls
+import wide
+import wide_rows
 from cost import ratios
 from network import why_not
 from program_maps import RaftdMap, Setup
 from program_systems import LANGUAGES, System, list_systems
 from servers import Raftd, fill, get, load
+from wide_rows import Row, alternate, du, history, lock, revert, sync, tokens
+from wide_rows import exec as exec_rows
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LIBRAFT = os.path.join(os.path.dirname(os.environ["LOAD"]), "libraft-map")
@@ -295,11 +299,37 @@ class Cells(unittest.TestCase):
             for client in "python", "raftctl":
                 self.assertEqual([len(seconds) for seconds in lists.measure(client, [release] * 2, [url] * 2, 2000, 1)], [1, 1])
 
-    def test_du_is_timed(self):
-        self.assertEqual([len(rounds) for rounds in du.measure("100 folders", 20000, 1).values()], [1, 1])
+    def test_the_features_for_keys_are_timed(self):
+        rows = [*du.measure_few(1), *du.measure_layout("in 100 folders", 5000, 1), *sync.measure_files(100, 1), *exec_rows.measure_keys(10, 1),
+                *history.measure_changes(1500, 1), *revert.measure_keys(10, 10, 1), *tokens.measure_tokens(2, 1)]
+        self.assertEqual([row.name for row in rows if not row.ratio > 0], [])
+        self.assertEqual(len({row.name for row in rows}), 33)
 
-    def test_a_sync_is_timed_beside_an_export(self):
-        self.assertEqual([len(seconds) for seconds in sync.measure(100, 1)], [1, 1])
+    def test_a_locks_handover_is_timed(self):
+        server = Raftd()
+        self.addCleanup(server.stop)
+        connects = {connect.__name__: partial(connect, server.ports()) for connect in (lock.connect_python, lock.connect_http)}
+        server.start()
+        self.assertEqual([seconds > 0 for [seconds] in lock.time_handovers(connects, 3, 30, 1)], [True, True])
+
+    def test_passing_over_a_waiter_is_counted(self):
+        def count(*requests):
+            return lock.count_passes([lock.Turn(time, time, requested, process, 0) for time, (process, requested) in enumerate(requests, 1)])
+        self.assertEqual(count((0, 0), (1, 0), (2, 0), (0, 1.5), (1, 2.5), (2, 3.5)), 0)
+        self.assertEqual(count((0, 0), (0, 1.5), (0, 2.5), (1, 0)), 2)
+
+    def test_sides_alternate_after_a_warm_up(self):
+        clock = iter(range(8))
+        self.assertEqual(alternate(3, clock.__next__, clock.__next__), [[3, 4, 7], [2, 5, 6]])
+
+    def test_wide_rows_are_printed_worst_first(self):
+        table = wide.format_table([Row("good", "floor", 2, [0.002], [0.001]), Row("bad", "peer", 2, [3], [1], "KB")])
+        self.assertEqual(table.splitlines()[2:], ["| bad | peer | 3.00 KB | 1.00 KB | 3.00 (3.00 to 3.00) | 2, missed |",
+                                                  "| good | floor | 2.000 ms | 1.000 ms | 2.00 (2.00 to 2.00) | 2 |"])
+
+    def test_each_module_of_wide_rows_loads(self):
+        for module in pkgutil.iter_modules(wide_rows.__path__):
+            self.assertTrue(callable(importlib.import_module(f"wide_rows.{module.name}").measure), module.name)
 
     def test_the_leaders_event_loop_is_measured(self):
         table = leader.format_table(leader.measure(1, 0.5))
