@@ -54,8 +54,9 @@ $(eval $(call machine_library,tests/support/machines,tests/support/machines))
 TEST_MACHINES := $(patsubst %.c,$(BUILD)/%.so,$(wildcard tests/support/machines/*.c)) $(EXAMPLE_MACHINES)
 $(BUILD)/tests/unit/server/machine/plugin/machine_library_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_thread_test \
     $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_work_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_script_test \
+    $(BUILD)/tests/unit/server/machine/sqlite/sqlite_batch_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_patterns_test \
     $(BUILD)/tests/unit/server/machine/sqlite/sqlite_strict_test: | $(TEST_MACHINES)
-$(BUILD)/tests/unit/server/machine/sqlite/sqlite_generated_test: private LIBS += -lsqlite3
+$(BUILD)/tests/unit/server/machine/sqlite/sqlite_generated_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_patterns_test: private LIBS += -lsqlite3
 $(BUILD)/tests/unit/server/machine/sqlite/sqlite_generated_test: | $(BUILD)/machines/sqlite.so
 
 # The properties of all state machines: one program, with a generator for each.

@@ -29,7 +29,7 @@ static _Thread_local struct budget {
 } budget;
 
 static time_t read_clock(void) {
-    return (time_t)(now_us(CLOCK_MONOTONIC) / 1000000);
+    return (time_t)(now_us(CLOCK_MONOTONIC_COARSE) / 1000000);
 }
 
 void budget_begin(enum budget_kind kind, uint64_t database_bytes) {
@@ -72,6 +72,14 @@ bool budget_charge(int64_t steps, int64_t bytes) {
         budget.error = "it takes more than 20 seconds: add an index, or read fewer rows at a time";
     }
     return budget.error == NULL;
+}
+
+bool budget_check_deadline(void) {
+    return read_clock() <= budget.deadline || budget_charge(CLOCK_INTERVAL_STEPS, 0);
+}
+
+int64_t budget_get_steps(void) {
+    return budget.steps;
 }
 
 const char *budget_get_error(void) {

@@ -32,6 +32,10 @@ void budget_end(void);
 void budget_set_compiling(bool is_compiling);
 /* Charges steps, and bytes that are taken or, if negative, freed. Returns false once the budget is exceeded. */
 bool budget_charge(int64_t steps, int64_t bytes);
+/* Returns false once a query has passed its deadline. */
+bool budget_check_deadline(void);
+/* Returns the steps that have been charged since budget_begin. */
+int64_t budget_get_steps(void);
 /* Returns the limit that was exceeded as an error message, or NULL. */
 const char *budget_get_error(void);
 

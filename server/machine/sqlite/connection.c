@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+constexpr int MATCHER_STEPS_UNIT = 8; /* Two rounds of the shortest loop with a LIKE. It divides STEPS_UNIT. */
+
 bool went_well(int code) {
     if ((code & 0xff) == SQLITE_NOMEM && budget_get_error() == NULL) {
         stop_without_memory();
@@ -33,6 +35,12 @@ static int count(void *context) {
     return connection->counts && !connection_spend(connection, STEPS_UNIT + ((int64_t)pages * PAGE_STEPS));
 }
 
+static int on_matcher_progress(void *context) {
+    struct connection *connection = context;
+    connection->steps = (connection->steps + MATCHER_STEPS_UNIT) % STEPS_UNIT;
+    return connection->steps == 0 ? count(connection) : connection->counts && !budget_check_deadline();
+}
+
 /* Does not set SQLITE_LIMIT_VDBE_OP, because SQLite reports a statement that exceeds it as out of memory. */
 static void set_limits(sqlite3 *db, enum role role) {
     /* The limit, and its values without and with a stamp. */
@@ -44,7 +52,7 @@ static void set_limits(sqlite3 *db, enum role role) {
         {SQLITE_LIMIT_COMPOUND_SELECT, 50, 500},
         {SQLITE_LIMIT_FUNCTION_ARG, ARGUMENTS_MAX, ARGUMENTS_MAX},
         {SQLITE_LIMIT_ATTACHED, 0, 0},
-        {SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 50, 1000},
+        {SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 50, PATTERN_BYTES_MAX},
         {SQLITE_LIMIT_VARIABLE_NUMBER, PARAMETERS_MAX, PARAMETERS_MAX},
         {SQLITE_LIMIT_TRIGGER_DEPTH, 50, 1000},
         {SQLITE_LIMIT_WORKER_THREADS, 0, 0},
@@ -54,20 +62,24 @@ static void set_limits(sqlite3 *db, enum role role) {
     }
 }
 
+enum functions { OLDER_WRAPPERS, NATIVE_FUNCTIONS, NATIVE_PATTERNS };
+
 static bool open_database(struct connection *connection, const struct image *image, enum role role, uint32_t level,
-                          bool is_native) {
+                          enum functions functions) {
     /* To overwrite freed pages, SQLite would hold all of them in memory, and no large table could be dropped. */
     static const char single_settings[] = "PRAGMA secure_delete=FAST; PRAGMA cache_size=-65536; PRAGMA analysis_limit=1000";
     const bool is_exact = level >= MACHINE_LEVEL_SQL;
     *connection = (struct connection){.image = image,
                                       .role = role,
                                       .level = level,
-                                      .is_native = is_native,
+                                      .is_native = functions != OLDER_WRAPPERS,
+                                      .has_native_patterns = functions == NATIVE_PATTERNS,
                                       .is_exact = is_exact,
                                       .is_strict = level >= MACHINE_LEVEL_STRICT,
                                       .foreign_keys = true,
                                       .why = ""};
     int flags = role == ROLE_READER ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
+    flags |= SQLITE_OPEN_NOMUTEX; /* One thread at a time uses a connection. */
     char settings[300];
     /* No page is written before the commit (cache_spill): a rollback would not restore those that were free. */
     snprintf(settings, sizeof settings,
@@ -100,12 +112,20 @@ static bool open_database(struct connection *connection, const struct image *ima
  * older wrappers, which take any number. */
 bool connection_open(struct connection *connection, const struct image *image, enum role role, uint32_t level) {
     if (level >= LEVEL_NATIVE_SQL) {
-        if (open_database(connection, image, role, level, true)) {
+        if (open_database(connection, image, role, level, NATIVE_FUNCTIONS)) {
             return true;
         }
         connection_close(connection);
     }
-    return open_database(connection, image, role, level, false);
+    return open_database(connection, image, role, level, OLDER_WRAPPERS);
+}
+
+bool connection_open_matcher(struct connection *connection, const struct image *image, uint32_t level) {
+    if (!open_database(connection, image, ROLE_READER, level, NATIVE_PATTERNS)) {
+        return false;
+    }
+    sqlite3_progress_handler(connection->db, MATCHER_STEPS_UNIT, on_matcher_progress, connection);
+    return true;
 }
 
 void connection_close(struct connection *connection) {
@@ -123,6 +143,7 @@ void connection_begin(struct connection *connection, const struct machine_stamp 
     sqlite3_db_status(connection->db, SQLITE_DBSTATUS_CACHE_HIT, &pages, &highest, true);
     connection->random.blocks = 0;
     connection->needs_single = false;
+    connection->needs_matcher = false;
     connection->has_inserted = false;
     connection->has_rowid_zero = false;
     connection->has_written = false;

@@ -20,6 +20,7 @@ enum {
     VALUE_BYTES_MAX = 1000000,    /* The limit for one text, blob or row. */
     SQL_BYTES_MAX = 100000,       /* The limit for one statement. */
     ARGUMENTS_MAX = 100,          /* The most arguments that a function takes. */
+    PATTERN_BYTES_MAX = 1000,     /* The limit for a pattern of LIKE or GLOB. */
     PARAMETERS_MAX = 1000,        /* The limit for one statement. */
     PAGES_MAX = 262144            /* The limit of the database for a command without a stamp: 1 GiB. */
 };
@@ -48,7 +49,7 @@ struct connection {
     bool is_plain_utf16; /* `plain` has the encoding of a database in UTF-16. */
     bool free;           /* The running SQL is the state machine's own. */
     bool counts;         /* The steps of the running SQL are counted. */
-    int64_t steps;       /* Since connection_begin, for ROLE_UNSTAMPED. */
+    int64_t steps;       /* Since connection_begin, for ROLE_UNSTAMPED. The matcher counts up to STEPS_UNIT. */
     char why[200];       /* The rule that was broken; "": none. */
 
     struct {
@@ -80,6 +81,11 @@ struct connection {
         unchecked_tables;  /* Owned. The tables that it wrote without foreign keys or that pragma, each with a NUL. */
     uint64_t changes_hash; /* Covers the number of rows that each of its statements has changed. */
 
+    /* For ROLE_READER. SQLite uses an index only for its own LIKE and GLOB, but their calls cannot be charged. */
+    bool has_native_patterns; /* The connection does not wrap them: see connection_open_matcher. */
+    bool defers_patterns;     /* A statement that names them is denied, and sets `needs_matcher`. */
+    bool needs_matcher;
+
     bool inspects;       /* Statements are only compiled, so even a connection that reads allows writes. */
     bool trigger_writes; /* While `inspects` was set, a statement had a trigger that inserts or updates rows. */
     int updated_columns; /* While `inspects` was set, a statement assigned so many, also through foreign keys. */
@@ -91,6 +97,9 @@ struct connection {
 
 /* Returns false on an error. The caller must then only call connection_close. */
 bool connection_open(struct connection *connection, const struct image *image, enum role role, uint32_t level);
+/* Opens a reader that has SQLite's own LIKE and GLOB, and checks its deadline every few steps. The level must be at least
+ * LEVEL_NATIVE_SQL. Returns false as connection_open does. */
+bool connection_open_matcher(struct connection *connection, const struct image *image, uint32_t level);
 void connection_close(struct connection *connection);
 /* Resets the connection for a new command or query. `stamp` may be NULL. */
 void connection_begin(struct connection *connection, const struct machine_stamp *stamp);
@@ -108,6 +117,8 @@ bool connection_fail(const struct connection *connection, struct text *why);
 
 /* rules.c: installs the checks that run for each statement. Returns false if this SQLite cannot list its functions. */
 bool rules_install(struct connection *connection);
+/* functions.c: returns true if the first `size` bytes of `name` are "like" or "glob". */
+bool functions_is_pattern(const char *name, size_t size);
 /* functions.c: wraps the functions whose calls are checked before they run. */
 bool functions_install(struct connection *connection);
 /* unistr.c: supplies unistr() if SQLite lacks it. Returns false on error. */

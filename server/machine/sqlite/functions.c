@@ -270,6 +270,10 @@ static int add_wrapper(struct connection *connection, const struct function *fun
                                       NULL, destroy);
 }
 
+bool functions_is_pattern(const char *name, size_t size) {
+    return has_word("glob like", name, size);
+}
+
 /* Installs the wrappers of LEVEL_NATIVE_SQL. Returns false on error.
  * - Beyond the limit of a value, SQLite's printf returns NULL, which a command would store.
  * - SQLite cannot interrupt a search, whose time is the product of two lengths. A client that may only read could block
@@ -290,7 +294,9 @@ static bool install_wrappers(struct connection *connection) {
     };
     int code = SQLITE_OK;
     for (size_t i = 0; i < sizeof wrappers / sizeof wrappers[0] && code == SQLITE_OK; i++) {
-        const bool is_needed = connection->role == ROLE_READER || wrappers[i].function.call != call_search;
+        const char *name = wrappers[i].function.name;
+        const bool is_native = connection->has_native_patterns && functions_is_pattern(name, strlen(name));
+        const bool is_needed = (connection->role == ROLE_READER && !is_native) || wrappers[i].function.call != call_search;
         if (is_needed && sqlite3_libversion_number() >= wrappers[i].first_version) {
             code = add_wrapper(connection, &wrappers[i].function, wrappers[i].count);
         }

@@ -130,7 +130,6 @@ static int file_read(sqlite3_file *file, void *to, int wanted, sqlite3_int64 fro
     unsigned char *bytes = to;
     size_t at = (size_t)from, size = (size_t)wanted;
     (void)budget_charge(wanted / COPIED_BYTES_PER_STEP, 0); /* The next allocation or step fails. */
-    memset(bytes, 0, size);
     size_t there = at >= pieces->size ? 0 : pieces->size - at < size ? pieces->size - at : size;
     for (size_t done = 0; done < there;) {
         size_t in_piece = (at + done) % PIECE_BYTES;
@@ -138,9 +137,12 @@ static int file_read(sqlite3_file *file, void *to, int wanted, sqlite3_int64 fro
         const struct piece *piece = piece_at(pieces, at + done);
         if (piece != NULL) {
             memcpy(bytes + done, piece->bytes + in_piece, part);
+        } else {
+            memset(bytes + done, 0, part);
         }
         done += part;
     }
+    memset(bytes + there, 0, size - there);
     return there == size ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
 }
 

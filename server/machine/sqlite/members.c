@@ -5,6 +5,32 @@
 
 #include <string.h>
 
+struct members members_find(struct json_span object) {
+    struct members members = {.object = object};
+    if (json_type(object) != JSON_OBJECT) {
+        return members;
+    }
+    struct json_span literal, value;
+    for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &literal, &value);) {
+        const struct json_span name = json_string_inside(literal);
+        members.count++;
+        if (json_span_is(name, "sql")) {
+            members.sql = value;
+        } else if (json_span_is(name, "args")) {
+            members.args = value;
+        } else if (json_span_is(name, "batch")) {
+            members.batch = value;
+        } else if (json_span_is(name, "script")) {
+            members.script = value;
+        }
+    }
+    return members;
+}
+
+bool members_is_script(const struct members *members) {
+    return members->script.size > 0 && members->sql.size == 0 && members->batch.size == 0;
+}
+
 /* Returns true for an empty member of another kind of request. Some clients send all members of a structure. */
 static bool is_unset(struct json_span name, struct json_span value) {
     struct json_span element;
@@ -32,14 +58,14 @@ static const char *describe_members(const char *kind) {
     return "would have no effect beside \"batch\" or \"script\". Remove it, or move it into \"note\"";
 }
 
-/* Checks the names in `object`. Sets `out_arguments` to the arguments of a statement, if it has any. */
-static bool check_names(struct json_span object, const char *kind, struct json_span *out_arguments, struct text *why) {
-    struct json_span used = {}, literal, value;
+/* Checks the names in `object`. */
+static bool check_names(struct json_span object, const char *kind, struct text *why) {
+    struct json_span used = {}, arguments = {}, literal, value;
     for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &literal, &value);) {
         const struct json_span name = json_string_inside(literal);
         const bool is_arguments = strcmp(kind, "sql") == 0 && json_span_is(name, "args");
         if (is_arguments || json_span_is(name, kind)) {
-            struct json_span *slot = is_arguments ? out_arguments : &used;
+            struct json_span *slot = is_arguments ? &arguments : &used;
             if (slot->data != nullptr) {
                 return reject_member(name, "appears twice: send one", why);
             }
@@ -51,16 +77,23 @@ static bool check_names(struct json_span object, const char *kind, struct json_s
     return true;
 }
 
-bool members_check(struct json_span object, const char *kind, struct text *why) {
-    struct json_span arguments = {}, argument;
-    if (!check_names(object, kind, &arguments, why)) {
+/* Returns true if the request has exactly the members of its kind, so that their names need no second pass. */
+static bool is_plain(const struct members *members, const char *kind) {
+    return members->count == (strcmp(kind, "sql") == 0 && members->args.size > 0 ? 2 : 1);
+}
+
+bool members_check(const struct members *members, const char *kind, struct text *why) {
+    const struct json_span arguments = members->args;
+    struct json_span argument;
+    if (!is_plain(members, kind) && !check_names(members->object, kind, why)) {
         return false;
     }
-    if (arguments.data == nullptr || json_type(arguments) != JSON_ARRAY) {
+    if (arguments.size == 0 || json_type(arguments) != JSON_ARRAY ||
+        memchr(arguments.data, '{', arguments.size) == nullptr) {
         return true;
     }
     for (struct json_cursor cursor = json_open(arguments); json_next_element(&cursor, &argument);) {
-        if (json_type(argument) == JSON_OBJECT && !check_names(argument, "blob", &(struct json_span){}, why)) {
+        if (json_type(argument) == JSON_OBJECT && !check_names(argument, "blob", why)) {
             return false;
         }
     }

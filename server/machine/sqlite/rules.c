@@ -230,6 +230,10 @@ static int authorize_function(struct connection *connection, const char *name, c
         return deny(connection, "changes() and total_changes() last for one proposal, and this request has not written "
                                 "yet: send them in a batch after the write, or use \"changes\" in its result");
     }
+    if (connection->defers_patterns && functions_is_pattern(name, strlen(name))) {
+        connection->needs_matcher = true;
+        return SQLITE_DENY;
+    }
     return may_call(connection->role, name) ? SQLITE_OK : refuse(connection, "the function", name);
 }
 

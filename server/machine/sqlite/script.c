@@ -13,12 +13,6 @@ static const char ignored_commands[] = ".bail .changes .echo .header .headers .m
 static const char recover_command[] = ".dbconfig defensive off"; /* The first line of the output of .recover. */
 static const char byte_order_mark[] = "\xef\xbb\xbf";
 
-bool script_find(struct json_span command, struct json_span *out_script) {
-    struct json_span other;
-    return value_member(command, "script", out_script) && !value_member(command, "sql", &other) &&
-           !value_member(command, "batch", &other);
-}
-
 /* Returns the script's text, which the caller frees, or NULL. */
 static char *copy_text(struct json_span script, struct text *why) {
     size_t size = 0;

@@ -5,8 +5,6 @@
 #include "connection.h"
 #include "text.h"
 
-/* Returns true if the command is a script. Earlier releases ignored `script` beside `sql` or `batch`. */
-bool script_find(struct json_span command, struct json_span *out_script);
 /* Returns false, with the reason in `why`, if the script is not a text. */
 bool script_check(struct json_span script, struct text *why);
 /* Runs all statements, and adds {"results":[...],"changes":...} to `result`. Returns false at the first error. */

@@ -37,17 +37,25 @@ enum {
     PROVEN_RUNS = 32               /* More than a statement that doubles a table can run before it is large. */
 };
 
+struct shapes {
+    uint16_t items[STATEMENTS_MAX];
+    size_t count;
+};
+
 struct state {
     struct image *image;
     struct connection writer;
     struct connection *reader;  /* Read-only. A query changes its counters, which are not part of the state. */
+    struct connection *matcher; /* A reader for LIKE and GLOB. It is closed until a query needs it. */
     uint8_t small_runs[SHAPES]; /* The successive runs of each shape that added little. Only estimates depend on it. */
+    struct shapes shapes;       /* Those of the statements that the current command has run. */
     struct machine_stamp stamp;
     uint32_t level;  /* The cluster's feature level. */
     bool is_stamped; /* `stamp` belongs to the next command. */
 };
 
 static bool open_both(struct state *state) {
+    connection_close(state->matcher);
     connection_close(state->reader);
     connection_close(&state->writer);
     return connection_open(&state->writer, state->image, ROLE_TRIAL, state->level) &&
@@ -61,6 +69,7 @@ static void reopen_both(struct state *state) {
 }
 
 static void close_database(struct state *state) {
+    connection_close(state->matcher);
     connection_close(state->reader);
     connection_close(&state->writer);
     image_destroy(state->image);
@@ -69,6 +78,7 @@ static void close_database(struct state *state) {
 static void *create(void) {
     struct state *state = memory_zalloc(sizeof *state);
     state->reader = memory_zalloc(sizeof *state->reader);
+    state->matcher = memory_zalloc(sizeof *state->matcher);
     state->image = image_create();
     /* open_writer relies on the test of ROLE_UNSTAMPED. */
     if (!connection_open(&state->writer, state->image, ROLE_UNSTAMPED, 0) || !open_both(state)) {
@@ -82,6 +92,7 @@ static void destroy(void *opaque) {
     if (state != NULL) {
         close_database(state);
         free(state->reader);
+        free(state->matcher);
         free(state);
     }
 }
@@ -109,19 +120,18 @@ static enum machine_verdict answer(struct machine_output output, bool done, cons
     return done ? MACHINE_DONE : MACHINE_REFUSED;
 }
 
-/* Does `each` to every statement of a command; false: `why` begins with the statement's number in its batch. */
-static bool each_statement(struct json_span command, bool (*each)(void *, struct json_span, struct text *), void *context,
-                           struct text *why) {
-    struct json_span batch, statement;
+typedef bool statement_visitor(void *context, const struct statement *statement, struct text *why);
+
+static bool each_in_batch(struct json_span batch, struct statement *statement, statement_visitor *each, void *context,
+                          struct text *why) {
+    struct json_span object;
     int number = 0;
-    if (!value_member(command, "batch", &batch)) {
-        return each(context, command, why);
-    }
     if (batch.data[0] != '[') {
         return text_fail(why, "batch is an array of statements");
     }
-    for (struct json_cursor cursor = json_open(batch); json_next_element(&cursor, &statement);) {
+    for (struct json_cursor cursor = json_open(batch); json_next_element(&cursor, &object);) {
         struct text wrong = {0};
+        statement_read(statement, members_find(object));
         bool done = ++number <= STATEMENTS_MAX;
         if (!done) {
             text_format(why, "more than %d statements", STATEMENTS_MAX);
@@ -139,35 +149,41 @@ static bool each_statement(struct json_span command, bool (*each)(void *, struct
     return true;
 }
 
-static bool check_one(void *context, struct json_span statement, struct text *why) {
+/* Does `each` to every statement of a command; false: `why` begins with the statement's number in its batch. */
+static bool each_statement(const struct members *command, statement_visitor *each, void *context, struct text *why) {
+    struct statement statement = {};
+    bool done;
+    if (command->batch.size > 0) {
+        done = each_in_batch(command->batch, &statement, each, context, why);
+    } else {
+        statement_read(&statement, *command);
+        done = each(context, &statement, why);
+    }
+    free(statement.text);
+    return done;
+}
+
+static bool check_one(void *context, const struct statement *statement, struct text *why) {
     (void)context;
-    return statement_check(statement, why) && members_check(statement, "sql", why);
+    return statement_check(statement, why) && members_check(&statement->members, "sql", why);
 }
 
 static enum machine_verdict check(const char *command, size_t size, struct machine_output output) {
     struct text why = {0};
-    struct json_span object = {command, size}, member;
+    const struct members members = members_find((struct json_span){command, size});
     bool good;
-    if (value_member(object, "batch", &member)) {
-        good = each_statement(object, check_one, nullptr, &why) && members_check(object, "batch", &why);
-    } else if (script_find(object, &member)) {
-        good = script_check(member, &why) && members_check(object, "script", &why);
+    if (members_is_script(&members)) {
+        good = script_check(members.script, &why) && members_check(&members, "script", &why);
     } else {
-        good = check_one(nullptr, object, &why);
+        good = each_statement(&members, check_one, nullptr, &why) &&
+               (members.batch.size == 0 || members_check(&members, "batch", &why));
     }
     return good ? MACHINE_DONE : answer(output, false, &(struct text){0}, &why);
 }
 
 static uint32_t find_level(const char *command, size_t size) {
-    struct json_span script;
-    return script_find((struct json_span){command, size}, &script) ? MACHINE_LEVEL_STAMPS : 0;
-}
-
-/* Returns the statement's SQL, which the caller frees, or NULL. */
-static char *copy_sql(struct json_span statement) {
-    struct json_span sql;
-    size_t size;
-    return value_member(statement, "sql", &sql) && sql.data[0] == '"' ? value_text(sql, &size) : NULL;
+    const struct members members = members_find((struct json_span){command, size});
+    return members_is_script(&members) ? MACHINE_LEVEL_STAMPS : 0;
 }
 
 /* Returns a hash of the letters outside string literals. So numbers, strings and the length of lists do not matter. */
@@ -185,52 +201,56 @@ static uint64_t get_small_growth(size_t size) {
     return VALUE_BYTES_MAX + (2 * (uint64_t)size);
 }
 
-struct run_record {
-    struct state *state;
-    bool is_small;
-};
-
-static bool record_run(void *context, struct json_span statement, struct text *why) {
-    const struct run_record *record = context;
-    char *sql = copy_sql(statement);
-    uint8_t *runs = &record->state->small_runs[find_shape(sql)];
-    (void)why;
-    *runs = record->is_small ? (uint8_t)(*runs + (*runs < PROVEN_RUNS)) : 0;
-    free(sql);
-    return true;
+/* Counts the runs of the shapes that the command has listed. */
+static void record_runs(struct state *state, bool is_small) {
+    for (size_t i = 0; i < state->shapes.count; i++) {
+        uint8_t *runs = &state->small_runs[state->shapes.items[i]];
+        *runs = is_small ? (uint8_t)(*runs + (*runs < PROVEN_RUNS)) : 0;
+    }
 }
 
 struct running {
     struct connection *connection;
     struct text *result;
     bool in_batch;
-    int number;
+    struct shapes *shapes;
+    struct statement_cache cache;
 };
 
-static bool run_one(void *context, struct json_span statement, struct text *why) {
+static bool run_one(void *context, const struct statement *statement, struct text *why) {
     struct running *running = context;
-    text_say(running->result, running->in_batch && running->number++ > 0 ? "," : "");
-    return statement_run(running->connection, statement, running->result, why);
+    struct shapes *shapes = running->shapes;
+    struct statement_cache *cache = running->connection->role == ROLE_TRIAL ? &running->cache : nullptr;
+    text_say(running->result, shapes->count > 0 ? "," : "");
+    if (!statement_run(running->connection, cache, statement, running->result, why)) {
+        return false;
+    }
+    shapes->items[shapes->count] =
+        statement->is_repeated ? shapes->items[shapes->count - 1] : (uint16_t)find_shape(statement->text);
+    shapes->count++;
+    return true;
 }
 
 /* Returns true unless the member is missing or empty. Some clients send all members of a structure. */
-static bool has_text(struct json_span command, const char *name) {
-    struct json_span member;
-    return value_member(command, name, &member) && member.data[0] == '"' && member.size > 2;
+static bool has_text(struct json_span member) {
+    return member.size > 2 && member.data[0] == '"';
 }
 
-static bool run_command(struct connection *connection, struct json_span command, struct text *result, struct text *why) {
-    struct json_span member;
-    if (connection->runs_script && script_find(command, &member)) {
+static bool run_command(struct state *state, struct connection *connection, const struct members *command,
+                        struct text *result, struct text *why) {
+    if (connection->runs_script) {
         sqlite3_db_config(connection->db, SQLITE_DBCONFIG_ENABLE_FKEY, connection->foreign_keys, NULL);
-        return script_run(connection, member, result, why);
+        return script_run(connection, command->script, result, why);
     }
-    struct running running = {connection, result, value_member(command, "batch", &member), 0};
-    if (connection->is_exact && (has_text(command, "script") || (running.in_batch && has_text(command, "sql")))) {
+    struct running running = {
+        .connection = connection, .result = result, .in_batch = command->batch.size > 0, .shapes = &state->shapes};
+    state->shapes.count = 0;
+    if (connection->is_exact && (has_text(command->script) || (running.in_batch && has_text(command->sql)))) {
         return text_fail(why, "a command has only one of sql, batch and script");
     }
     text_say(result, running.in_batch ? "{\"results\":[" : "");
     bool done = each_statement(command, run_one, &running, why);
+    statement_clear_cache(&running.cache);
     text_say(result, running.in_batch ? "]}" : "");
     if (done && !running.in_batch && !connection->foreign_keys) { /* The caller would drop a table next, and lose rows. */
         return text_fail(
@@ -261,8 +281,9 @@ static bool check_schema_size(const struct connection *connection, struct text *
                "the schema would take more than 64 MiB of memory: drop views or triggers, or move their lists into tables");
 }
 
-static bool run_transaction(struct connection *connection, const struct machine_stamp *stamp, struct json_span command,
+static bool run_transaction(struct state *state, struct connection *connection, const struct members *command,
                             struct text *result, struct text *why) {
+    const struct machine_stamp *stamp = state->is_stamped ? &state->stamp : nullptr;
     connection_begin(connection, stamp);
     /* Such a script runs its own transactions, and run_on_single reverts them. */
     const bool is_wrapped = !(connection->is_exact && connection->runs_script);
@@ -272,7 +293,7 @@ static bool run_transaction(struct connection *connection, const struct machine_
     if (stamp != NULL) {
         budget_begin(connection->role == ROLE_TRIAL ? BUDGET_TRIAL : BUDGET_COMMAND, image_used_bytes(connection->image));
     }
-    bool done = run_command(connection, command, result, why) && check_all_used(connection, why) &&
+    bool done = run_command(state, connection, command, result, why) && check_all_used(connection, why) &&
                 check_schema_size(connection, why);
     connection->needs_single |= budget_get_error() != NULL;
     budget_end();
@@ -313,7 +334,7 @@ static void open_single(const struct state *state, struct connection *single) {
 
 /* Repeats a script on the database from `before` it, with foreign keys. Returns true if SQLite then accepts it, and each
  * statement changes as many rows. So no row was an orphan, or needed a cascade. */
-static bool passes_with_foreign_keys(struct state *state, struct json_span command, struct image_frozen *before,
+static bool passes_with_foreign_keys(struct state *state, const struct members *command, struct image_frozen *before,
                                      uint64_t changes_hash) {
     struct connection single;
     struct text result = {}, why = {};
@@ -322,8 +343,7 @@ static bool passes_with_foreign_keys(struct state *state, struct json_span comma
     open_single(state, &single);
     single.runs_script = true;
     single.enforces_keys = true;
-    const bool passes =
-        run_transaction(&single, &state->stamp, command, &result, &why) && single.changes_hash == changes_hash;
+    const bool passes = run_transaction(state, &single, command, &result, &why) && single.changes_hash == changes_hash;
     connection_close(&single);
     image_swap(state->image, unchanged);
     image_release(unchanged);
@@ -335,14 +355,14 @@ static bool passes_with_foreign_keys(struct state *state, struct json_span comma
 
 /* Returns false if a script has added orphans. A scan takes as long as the tables are large, so the repetition comes first.
  * That proves nothing about a rebuilt table. */
-static bool check_orphans(struct state *state, struct json_span command, const struct orphans_change *change,
+static bool check_orphans(struct state *state, const struct members *command, const struct orphans_change *change,
                           uint64_t changes_hash, struct text *why) {
     return change->suspects->size == 0 ||
            (change->keeps_rowids && passes_with_foreign_keys(state, command, change->before, changes_hash)) ||
            orphans_check(change, why);
 }
 
-static bool run_on_single(struct state *state, struct json_span command, bool is_script, struct text *result,
+static bool run_on_single(struct state *state, const struct members *command, bool is_script, struct text *result,
                           struct text *why) {
     /* SQLite would not notice new statistics by itself. */
     static const char reload[] = "PRAGMA writable_schema=RESET; SELECT 1 FROM sqlite_schema LIMIT 1";
@@ -352,8 +372,7 @@ static bool run_on_single(struct state *state, struct json_span command, bool is
     single.before = single.is_exact && is_script ? image_freeze(state->image) : NULL;
     single.runs_script = is_script;
     single.foreign_keys = !is_script;
-    bool done =
-        run_transaction(&single, &state->stamp, command, result, why) && orphans_list_suspects(&single, &suspects, why);
+    bool done = run_transaction(state, &single, command, result, why) && orphans_list_suspects(&single, &suspects, why);
     struct image_frozen *before = single.before;
     const struct orphans_change change = {state->image, before, state->level, &suspects, !single.rebuilds_tables};
     const uint64_t changes_hash = single.changes_hash;
@@ -370,6 +389,7 @@ static bool run_on_single(struct state *state, struct json_span command, bool is
     free(suspects.bytes);
     (void)connection_run(&state->writer, reload);
     (void)connection_run(state->reader, reload);
+    connection_close(state->matcher);
     state->reader->is_surveyed = false;
     return done;
 }
@@ -381,9 +401,9 @@ static void join_lines(struct text *why) {
     }
 }
 
-static bool run_stamped(struct state *state, struct json_span command, bool is_script, struct text *result,
+static bool run_stamped(struct state *state, const struct members *command, bool is_script, struct text *result,
                         struct text *why) {
-    bool done = !is_script && run_transaction(&state->writer, &state->stamp, command, result, why);
+    bool done = !is_script && run_transaction(state, &state->writer, command, result, why);
     if (!done && (is_script || state->writer.needs_single)) {
         result->size = why->size = 0;
         why->is_limit = false;
@@ -418,15 +438,15 @@ static void set_stamp(void *opaque, const struct machine_stamp *stamp) {
 static enum machine_verdict apply(void *opaque, uint64_t index, const char *command, size_t size,
                                   struct machine_output output) {
     struct state *state = opaque;
-    struct json_span object = {command, size}, script;
+    const struct members members = members_find((struct json_span){command, size});
     struct text result = {0}, why = {0};
-    const bool is_script = script_find(object, &script);
+    const bool is_script = members_is_script(&members);
     const uint64_t small_bytes = image_used_bytes(state->image) + get_small_growth(size);
     (void)index;
     image_set_time(state->image, state->is_stamped ? &state->stamp : NULL);
     bool done = open_writer(state, state->is_stamped ? ROLE_TRIAL : ROLE_UNSTAMPED, &why) &&
-                (state->is_stamped ? run_stamped(state, object, is_script, &result, &why)
-                                   : run_transaction(&state->writer, NULL, object, &result, &why));
+                (state->is_stamped ? run_stamped(state, &members, is_script, &result, &why)
+                                   : run_transaction(state, &state->writer, &members, &result, &why));
     state->is_stamped = false;
     const bool may_change_schema = is_script || state->writer.needs_single || state->writer.adds_writes;
     if (may_change_schema && state->level >= LEVEL_NATIVE_SQL && !state->writer.is_native) {
@@ -435,8 +455,7 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     state->reader->is_surveyed &= !state->writer.adds_writes;
     state->writer.adds_writes = false;
     if (done && !is_script) {
-        (void)each_statement(object, record_run, &(struct run_record){state, image_used_bytes(state->image) <= small_bytes},
-                             &why);
+        record_runs(state, image_used_bytes(state->image) <= small_bytes);
     }
     return answer(output, done, &result, &why);
 }
@@ -455,26 +474,71 @@ static struct machine_stamp make_local_stamp(void) {
     return stamp;
 }
 
+/* Replaces `result` and `why`, which an earlier attempt may have set. */
+static bool try_query(struct connection *reader, const struct machine_stamp *stamp, const struct statement *query,
+                      struct text *result, struct text *why) {
+    result->size = why->size = 0;
+    why->is_limit = false;
+    connection_begin(reader, stamp);
+    return statement_run(reader, nullptr, query, result, why);
+}
+
+/* Runs a query with LIKE or GLOB on the matcher. If its patterns are too long for that, the reader charges each call. */
+static bool run_pattern_query(const struct state *state, const struct machine_stamp *stamp, const struct statement *query,
+                              struct text *result, struct text *why) {
+    if (state->matcher->db == nullptr && !connection_open_matcher(state->matcher, state->image, state->level)) {
+        stop_process("the database cannot be opened");
+    }
+    reload_schema(state->matcher);
+    budget_begin(BUDGET_QUERY, 0);
+    bool done = try_query(state->matcher, stamp, query, result, why);
+    if (!done && !why->is_limit) {
+        reload_schema(state->reader);
+        done = try_query(state->reader, stamp, query, result, why);
+    }
+    budget_end();
+    return done;
+}
+
+/* Recognizes the usual spelling, which saves the attempt on the reader. A wrong guess costs only time. */
+static bool seems_to_match(const char *sql) {
+    return sql != nullptr && (sqlite3_strlike("% LIKE %", sql, 0) == 0 || sqlite3_strlike("% GLOB %", sql, 0) == 0);
+}
+
+static bool run_query(const struct state *state, const struct statement *query, struct text *result, struct text *why) {
+    struct connection *reader = state->reader;
+    const struct machine_stamp stamp = make_local_stamp();
+    image_set_time(state->image, &stamp);
+    /* In UTF-16, some versions of SQLite derive a wrong range from a prefix that is not ASCII. */
+    const bool has_matcher = reader->is_native && image_encoding(state->image) <= SQLITE_UTF8;
+    if (has_matcher && seems_to_match(query->text)) {
+        return run_pattern_query(state, &stamp, query, result, why);
+    }
+    reload_schema(reader);
+    budget_begin(BUDGET_QUERY, 0);
+    reader->defers_patterns = has_matcher;
+    const bool done = try_query(reader, &stamp, query, result, why);
+    reader->defers_patterns = false;
+    budget_end();
+    return reader->needs_matcher ? run_pattern_query(state, &stamp, query, result, why) : done;
+}
+
 static enum machine_verdict query(const void *opaque, const char *text, size_t size, struct machine_output output) {
     const struct state *state = opaque;
-    struct connection *reader = state->reader;
     struct text result = {0}, why = {0};
-    struct json_span object = {text, size}, member;
-    bool is_script = script_find(object, &member);
-    if (is_script || (value_member(object, "batch", &member) && !value_member(object, "sql", &member))) {
+    const struct members members = members_find((struct json_span){text, size});
+    bool is_script = members_is_script(&members);
+    if (is_script || (members.batch.size > 0 && members.sql.size == 0)) {
         text_format(&why, "a query is one statement: propose a %s at /v1/propose", is_script ? "script" : "batch");
         return answer(output, false, &result, &why);
     }
-    if (value_member(object, "sql", &member) && !members_check(object, "sql", &why)) {
+    if (members.sql.size > 0 && !members_check(&members, "sql", &why)) {
         return answer(output, false, &result, &why);
     }
-    const struct machine_stamp stamp = make_local_stamp();
-    image_set_time(state->image, &stamp);
-    reload_schema(reader);
-    connection_begin(reader, &stamp);
-    budget_begin(BUDGET_QUERY, 0);
-    bool done = statement_run(reader, object, &result, &why);
-    budget_end();
+    struct statement statement = {};
+    statement_read(&statement, members);
+    const bool done = run_query(state, &statement, &result, &why);
+    free(statement.text);
     join_lines(&why);
     return answer(output, done, &result, &why);
 }
@@ -557,31 +621,37 @@ static uint64_t bound_growth(struct connection *reader, const char *sql) {
 struct estimate {
     const struct state *state;
     uint64_t growth;
+    bool may_grow;  /* The last statement can add to the database. */
+    bool is_proven; /* The last statement has a shape that adds little. */
 };
 
-static bool add_growth(void *context, struct json_span statement, struct text *why) {
+static bool add_growth(void *context, const struct statement *statement, struct text *why) {
     struct estimate *estimate = context;
-    char *sql = copy_sql(statement);
+    const char *sql = statement->text;
     (void)why;
-    if (sql != NULL && may_grow(estimate->state, sql)) {
-        bool is_proven = estimate->state->small_runs[find_shape(sql)] == PROVEN_RUNS;
-        estimate->growth += is_proven ? get_small_growth(statement.size) : bound_growth(estimate->state->reader, sql);
+    if (!statement->is_repeated) {
+        estimate->may_grow = sql != NULL && may_grow(estimate->state, sql);
+        estimate->is_proven = estimate->may_grow && estimate->state->small_runs[find_shape(sql)] == PROVEN_RUNS;
+    }
+    if (estimate->may_grow) {
+        const bool is_proven = estimate->is_proven;
+        estimate->growth +=
+            is_proven ? get_small_growth(statement->members.object.size) : bound_growth(estimate->state->reader, sql);
         /* A new trigger changes what later statements add. */
         estimate->growth = !is_proven && starts_with(sql, "CREATE") ? UINT64_MAX : estimate->growth;
     }
-    free(sql);
     return estimate->growth < UINT64_MAX;
 }
 
 static uint64_t estimate_growth(const void *opaque, const char *command, size_t size) {
     struct text why = {0};
     struct estimate estimate = {.state = opaque};
-    struct json_span script;
-    if (script_find((struct json_span){command, size}, &script)) {
+    const struct members members = members_find((struct json_span){command, size});
+    if (members_is_script(&members)) {
         return UINT64_MAX;
     }
     connection_begin(estimate.state->reader, NULL);
-    (void)each_statement((struct json_span){command, size}, add_growth, &estimate, &why);
+    (void)each_statement(&members, add_growth, &estimate, &why);
     free(why.bytes);
     return estimate.growth > BUDGET_BYTES && estimate.growth < UINT64_MAX ? BUDGET_BYTES : estimate.growth;
 }

@@ -2,17 +2,20 @@
 
 #include "orphans.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/text.h"
+#include "server/json/span.h"
 #include "server/json/utf8.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum { EXPLAINS_QUERY_PLAN = 2 /* A result of sqlite3_stmt_isexplain. */ };
+constexpr int EXPLAIN_P4_COLUMN = 5;          /* For a call, it has the function: "like(2)". */
+constexpr int NATIVE_PATTERN_BYTES_MAX = 400; /* For all calls in a statement together. */
 
 /* -- Arguments -- */
 
@@ -20,6 +23,10 @@ enum { EXPLAINS_QUERY_PLAN = 2 /* A result of sqlite3_stmt_isexplain. */ };
 static bool bind_number(sqlite3_stmt *statement, int place, struct json_span number, struct text *why) {
     if (number.size > 1000) {
         return text_fail(why, "an argument has more than 1000 digits");
+    }
+    uint64_t natural;
+    if (json_number_uint64(number, INT64_MAX, &natural)) {
+        return statement == nullptr || went_well(sqlite3_bind_int64(statement, place, (int64_t)natural));
     }
     char text[1001];
     memcpy(text, number.data, number.size);
@@ -33,6 +40,21 @@ static bool bind_number(sqlite3_stmt *statement, int place, struct json_span num
         return text_fail(why, "an argument does not fit into 64 bits: write it as a text, or with a fraction as a REAL");
     }
     return statement == NULL || went_well(sqlite3_bind_int64(statement, place, integer));
+}
+
+static bool bind_text(sqlite3_stmt *statement, int place, struct json_span string, struct text *why) {
+    struct json_span text = json_string_inside(string);
+    char *decoded = nullptr;
+    if (memchr(text.data, '\\', text.size) != nullptr) {
+        text.data = decoded = value_text(string, &text.size);
+        if (decoded == nullptr) {
+            return text_fail(why, "a text has half a pair of surrogates");
+        }
+    }
+    const bool bound = statement == nullptr || went_well(sqlite3_bind_text64(statement, place, text.data, text.size,
+                                                                             SQLITE_TRANSIENT, SQLITE_UTF8));
+    free(decoded);
+    return bound;
 }
 
 static bool bind_blob(sqlite3_stmt *statement, int place, struct json_span argument, struct text *why) {
@@ -57,9 +79,6 @@ static bool bind_blob(sqlite3_stmt *statement, int place, struct json_span argum
 
 /* With `statement` NULL: could it be bound? */
 static bool bind(sqlite3_stmt *statement, int place, struct json_span argument, struct text *why) {
-    size_t size;
-    char *text;
-    bool bound;
     switch (argument.data[0]) {
     case 'n':
         return statement == NULL || went_well(sqlite3_bind_null(statement, place));
@@ -67,13 +86,7 @@ static bool bind(sqlite3_stmt *statement, int place, struct json_span argument, 
     case 'f':
         return statement == NULL || went_well(sqlite3_bind_int(statement, place, argument.data[0] == 't'));
     case '"':
-        if ((text = value_text(argument, &size)) == NULL) {
-            return text_fail(why, "a text has half a pair of surrogates");
-        }
-        bound = statement == NULL ||
-                went_well(sqlite3_bind_text64(statement, place, text, size, SQLITE_TRANSIENT, SQLITE_UTF8));
-        free(text);
-        return bound;
+        return bind_text(statement, place, argument, why);
     case '{':
     case '[':
         return bind_blob(statement, place, argument, why);
@@ -82,10 +95,10 @@ static bool bind(sqlite3_stmt *statement, int place, struct json_span argument, 
     }
 }
 
-static bool bind_all(sqlite3_stmt *statement, struct json_span object, int *out_count, struct text *why) {
-    struct json_span arguments, argument;
+static bool bind_all(sqlite3_stmt *statement, struct json_span arguments, int *out_count, struct text *why) {
+    struct json_span argument;
     *out_count = 0;
-    if (!value_member(object, "args", &arguments)) {
+    if (arguments.size == 0) {
         return true;
     }
     if (arguments.data[0] != '[') {
@@ -102,17 +115,24 @@ static bool bind_all(sqlite3_stmt *statement, struct json_span object, int *out_
     return true;
 }
 
-bool statement_check(struct json_span statement, struct text *why) {
-    struct json_span sql;
-    size_t size;
+void statement_read(struct statement *statement, struct members members) {
+    statement->is_repeated = statement->text != nullptr && json_span_equal(statement->members.sql, members.sql);
+    statement->members = members;
+    if (!statement->is_repeated) {
+        free(statement->text);
+        statement->text =
+            members.sql.size > 0 && members.sql.data[0] == '"' ? value_text(members.sql, &statement->size) : nullptr;
+    }
+}
+
+bool statement_check(const struct statement *statement, struct text *why) {
+    const struct json_span sql = statement->members.sql;
     int count;
-    if (!value_member(statement, "sql", &sql) || sql.data[0] != '"') {
+    if (sql.size == 0 || sql.data[0] != '"') {
         return text_fail(why, "a statement is {\"sql\":\"...\",\"args\":[...]}");
     }
-    char *text = value_text(sql, &size);
-    bool whole = text != NULL && strlen(text) == size && size <= SQL_BYTES_MAX;
-    free(text);
-    return whole ? bind_all(NULL, statement, &count, why)
+    bool whole = statement->text != NULL && strlen(statement->text) == statement->size && statement->size <= SQL_BYTES_MAX;
+    return whole ? bind_all(NULL, statement->members.args, &count, why)
                  : text_fail_at_limit(why, "sql is a text of at most 100,000 bytes");
 }
 
@@ -149,7 +169,7 @@ static void add_value(struct text *result, sqlite3_stmt *statement, int column) 
     size_t size;
     switch (sqlite3_column_type(statement, column)) {
     case SQLITE_INTEGER:
-        text_format(result, "%" PRId64, (int64_t)sqlite3_column_int64(statement, column));
+        text_add_integer(result, sqlite3_column_int64(statement, column));
         return;
     case SQLITE_FLOAT:
         add_real(result, sqlite3_column_double(statement, column));
@@ -245,7 +265,7 @@ static bool is_skipped(const struct connection *connection, sqlite3_stmt *statem
 /* Records what a statement that has ended means for those after it. */
 static void record_statement(struct connection *connection, sqlite3_stmt *statement) {
     const char *sql = sqlite3_sql(statement);
-    connection->has_inserted |= starts_with(sql, "INSERT");
+    connection->has_inserted = connection->has_inserted || starts_with(sql, "INSERT");
     connection->has_written |= !sqlite3_stmt_readonly(statement);
     if (connection->role != ROLE_SINGLE) {
         return;
@@ -258,14 +278,14 @@ static void record_statement(struct connection *connection, sqlite3_stmt *statem
     orphans_record_rename(connection, sql);
 }
 
-static bool run(struct connection *connection, sqlite3_stmt *statement, struct json_span object, struct text *result,
+static bool run(struct connection *connection, sqlite3_stmt *statement, struct json_span arguments, struct text *result,
                 struct text *why) {
     int count;
     int explains = sqlite3_stmt_isexplain(statement);
     if (explains != 0 && !(connection->role == ROLE_READER && explains == EXPLAINS_QUERY_PLAN)) {
         return text_fail(why, "EXPLAIN may not be used: what it tells is SQLite's own");
     }
-    if (!bind_all(statement, object, &count, why)) {
+    if (!bind_all(statement, arguments, &count, why)) {
         return false;
     }
     if (count != sqlite3_bind_parameter_count(statement)) {
@@ -286,27 +306,95 @@ static bool run(struct connection *connection, sqlite3_stmt *statement, struct j
     }
     if (connection->role != ROLE_READER) {
         /* Of the statement and its triggers; sqlite3_changes would also tell of an earlier one. */
-        text_format(result, "%s\"changes\":%" PRId64 ",\"last_insert_rowid\":%" PRId64,
-                    count_columns(connection, statement) > 0 ? "," : "",
-                    (int64_t)(sqlite3_total_changes64(connection->db) - before),
-                    (int64_t)sqlite3_last_insert_rowid(connection->db));
+        text_say(result, count_columns(connection, statement) > 0 ? ",\"changes\":" : "\"changes\":");
+        text_add_integer(result, sqlite3_total_changes64(connection->db) - before);
+        text_say(result, ",\"last_insert_rowid\":");
+        text_add_integer(result, sqlite3_last_insert_rowid(connection->db));
     }
     text_say(result, "}");
     return true;
 }
 
-bool statement_run(struct connection *connection, struct json_span object, struct text *result, struct text *why) {
-    struct json_span sql;
-    size_t size;
-    if (!statement_check(object, why)) {
+/* Bounds the time of SQLite's own LIKE and GLOB between two checks of the deadline. Returns false on an error.
+ *
+ * A call takes up to the product of two lengths, and SQLite reports progress only at the end of a loop. So all calls
+ * share one limit for the length of their patterns. They are counted in the compiled program, because the authorizer
+ * sees neither generated columns nor the copies of an expression that aliases and the planner make. */
+static bool limit_patterns(struct connection *connection, sqlite3_stmt *statement, struct json_span arguments,
+                           struct text *why) {
+    if (!connection->has_native_patterns || sqlite3_stmt_isexplain(statement) != 0) {
+        return true;
+    }
+    struct text sql = {};
+    text_say(&sql, "EXPLAIN ");
+    text_say(&sql, sqlite3_sql(statement));
+    sqlite3_stmt *program = nullptr;
+    int count, calls = 0, code = SQLITE_ERROR;
+    if (compile(connection, sql.bytes, (int)sql.size, &program, nullptr) && bind_all(program, arguments, &count, why)) {
+        while ((code = sqlite3_step(program)) == SQLITE_ROW) {
+            const char *operand = (const char *)sqlite3_column_text(program, EXPLAIN_P4_COLUMN);
+            const char *end = operand != nullptr ? strchr(operand, '(') : nullptr;
+            calls += end != nullptr && functions_is_pattern(operand, (size_t)(end - operand));
+        }
+    }
+    sqlite3_limit(connection->db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, NATIVE_PATTERN_BYTES_MAX / MAX(calls, 1));
+    const bool done = went_well(code) || connection_fail(connection, why);
+    sqlite3_finalize(program);
+    free(sql.bytes);
+    return done;
+}
+
+static const struct cached_statement *find_cached(const struct statement_cache *cache, struct json_span sql) {
+    for (size_t i = 0; cache != nullptr && i < MIN(cache->added, CACHED_STATEMENTS_MAX); i++) {
+        const struct cached_statement *entry = &cache->entries[i];
+        if (json_span_equal(entry->sql, sql)) {
+            return entry;
+        }
+    }
+    return nullptr;
+}
+
+/* Takes a statement that has run. Returns false if its plan depends on its arguments, so that it cannot be reused. */
+static bool add_to_cache(struct statement_cache *cache, struct cached_statement entry) {
+    if (cache == nullptr || sqlite3_stmt_status(entry.compiled, SQLITE_STMTSTATUS_REPREPARE, false) > 0) {
         return false;
     }
-    value_member(object, "sql", &sql);
-    char *text = value_text(sql, &size);
+    struct cached_statement *oldest = &cache->entries[cache->added++ % CACHED_STATEMENTS_MAX];
+    sqlite3_finalize(oldest->compiled);
+    *oldest = entry;
+    return true;
+}
+
+void statement_clear_cache(struct statement_cache *cache) {
+    for (size_t i = 0; i < CACHED_STATEMENTS_MAX; i++) {
+        sqlite3_finalize(cache->entries[i].compiled);
+    }
+    *cache = (struct statement_cache){};
+}
+
+static bool run_cached(struct connection *connection, const struct cached_statement *entry, struct json_span arguments,
+                       struct text *result, struct text *why) {
+    sqlite3_reset(entry->compiled);
+    sqlite3_stmt_status(entry->compiled, SQLITE_STMTSTATUS_VM_STEP, true); /* The progress handler continues from it. */
+    return budget_charge(entry->compile_steps, 0) ? run(connection, entry->compiled, arguments, result, why)
+                                                  : connection_fail(connection, why);
+}
+
+bool statement_run(struct connection *connection, struct statement_cache *cache, const struct statement *source,
+                   struct text *result, struct text *why) {
+    const struct json_span sql = source->members.sql, arguments = source->members.args;
+    if (!statement_check(source, why)) {
+        return false;
+    }
+    const struct cached_statement *cached = find_cached(cache, sql);
+    if (cached != nullptr) {
+        return run_cached(connection, cached, arguments, result, why);
+    }
+    const int64_t steps_before = budget_get_steps();
     const char *tail = NULL;
     sqlite3_stmt *statement = NULL, *next = NULL;
     bool done = false;
-    if (!compile(connection, text, (int)size, &statement, &tail)) {
+    if (!compile(connection, source->text, (int)source->size, &statement, &tail)) {
         connection_fail(connection, why);
     } else if (statement == NULL) {
         text_say(why, "there is no statement in sql");
@@ -315,11 +403,12 @@ bool statement_run(struct connection *connection, struct json_span object, struc
     } else if (connection->role == ROLE_READER && !sqlite3_stmt_readonly(statement)) {
         text_say(why, "a query changes nothing: propose this at /v1/propose");
     } else {
-        done = run(connection, statement, object, result, why);
+        const struct cached_statement entry = {statement, sql, budget_get_steps() - steps_before};
+        done = limit_patterns(connection, statement, arguments, why) && run(connection, statement, arguments, result, why);
+        statement = done && add_to_cache(cache, entry) ? nullptr : statement;
     }
     sqlite3_finalize(next);
     sqlite3_finalize(statement);
-    free(text);
     return done;
 }
 
@@ -330,7 +419,7 @@ bool statement_run_next(struct connection *connection, const char **sql, struct 
     }
     size_t size = result->size;
     text_say(result, result->bytes[size - 1] == '[' ? "" : ",");
-    bool done = statement == NULL || run(connection, statement, (struct json_span){"{}", 2}, result, why);
+    bool done = statement == NULL || run(connection, statement, (struct json_span){}, result, why);
     result->size = count_columns(connection, statement) > 0 ? result->size : size;
     sqlite3_finalize(statement);
     return done;

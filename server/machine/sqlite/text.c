@@ -91,10 +91,6 @@ void text_add(struct text *text, const void *bytes, size_t size) {
     }
 }
 
-void text_say(struct text *text, const char *words) {
-    text_add(text, words, strlen(words));
-}
-
 bool text_fail(struct text *why, const char *words) {
     text_say(why, words);
     return false;
@@ -112,6 +108,20 @@ void text_format(struct text *text, const char *format, ...) {
     int size = vsnprintf(words, sizeof words, format, arguments);
     va_end(arguments);
     text_add(text, words, size < (int)sizeof words ? (size_t)size : sizeof words - 1);
+}
+
+void text_add_integer(struct text *text, int64_t integer) {
+    char digits[sizeof "-9223372036854775808"];
+    char *const end = digits + sizeof digits, *at = end;
+    uint64_t rest = integer < 0 ? -(uint64_t)integer : (uint64_t)integer;
+    do {
+        *--at = (char)('0' + (rest % 10));
+        rest /= 10;
+    } while (rest > 0);
+    if (integer < 0) {
+        *--at = '-';
+    }
+    text_add(text, at, (size_t)(end - at));
 }
 
 void text_add_string(struct text *text, const char *bytes, size_t size) {

@@ -20,11 +20,14 @@ struct text {
     bool is_limit; /* The text is an error that reports a limit. */
 };
 void text_add(struct text *text, const void *bytes, size_t size);
-void text_say(struct text *text, const char *words);
+static inline void text_say(struct text *text, const char *words) {
+    text_add(text, words, strlen(words));
+}
 /* Add an error, and return false. */
 bool text_fail(struct text *why, const char *words);
 bool text_fail_at_limit(struct text *why, const char *words);
 void text_format(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void text_add_integer(struct text *text, int64_t integer);
 /* Appends UTF-8 bytes as a JSON string. */
 void text_add_string(struct text *text, const char *bytes, size_t size);
 
