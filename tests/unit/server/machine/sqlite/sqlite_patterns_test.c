@@ -5,6 +5,7 @@
 
 #include <sqlite3.h>
 #include <sys/syscall.h>
+#include <time.h>
 
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 #define TEN_TIMES(name) name "+" name "+" name "+" name "+" name "+" name "+" name "+" name "+" name "+" name
