@@ -22,6 +22,7 @@ import accessible  # noqa: E402
 import advice  # noqa: E402
 import auction  # noqa: E402
 import bundle  # noqa: E402
+import caching  # noqa: E402
 import changes  # noqa: E402
 import clicks  # noqa: E402
 import console  # noqa: E402
@@ -61,7 +62,7 @@ STATES += [etcd_members.Names, console.Console, members.Nodes, rows.Rows, clicks
 STATES += [advice.Findings, advice.UnderCompose, verdicts.Verdicts, verdicts.Advice, verdicts.CurrentValues]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
-            access.TokenCluster, foreign.ForeignPages]
+            access.TokenCluster, foreign.ForeignPages, caching.Caching]
 CLUSTERS += [*data.CASES, *changes.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs, tokens.Tokens]
 CLUSTERS += [bundle.WithBundle, bundle.MissedBundle, helm.UnderHelm, services.Services, services.Timers, auction.Auction]
 CLUSTERS += [screenshots.Screenshots]

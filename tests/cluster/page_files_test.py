@@ -53,7 +53,7 @@ class ServedFilesTest(ClusterTest):
 
 
 class BuildTest(unittest.TestCase):
-    def pack(self, module, modified=0):
+    def pack(self, module, modified=1):
         """Returns the C file for a page with one module."""
         files = {"admin-ui/index.html": '<script src="app.js"></script>', "admin-ui/app.js": "", "admin-ui/module.js": module}
         with tempfile.TemporaryDirectory() as folder:
@@ -62,6 +62,12 @@ class BuildTest(unittest.TestCase):
                 Path(folder, name).write_text(text)
                 os.utime(Path(folder, name), (modified, modified))
             return subprocess.check_output([Path(ROOT, "api/assets.sh"), *files], cwd=folder, text=True)
+
+    def test_no_module_is_imported_late(self):
+        """After an upgrade, an open tab could not load it."""
+        codes = {path.name: re.sub(r"/\*\*.*?\*/", "", path.read_text(), flags=re.DOTALL) for path in SOURCES.rglob("*.js")}
+        self.assertIn("app.js", codes)
+        self.assertEqual([name for name, code in codes.items() if re.search(r"\bimport\(", code)], [])
 
     def test_output_depends_only_on_the_contents(self):
         self.assertEqual(self.pack("1"), self.pack("1", modified=10 ** 9))
