@@ -108,7 +108,7 @@ class InstallTest(ClusterTest):
         self.call("mypy", "--strict", "--python-executable", python, "copy")
 
     def test_election_in_python(self) -> None:
-        program = self.folder / self.write("candidate.py", examples("python", "docs/recipes.md")[1][0] + CANDIDATE)
+        program = self.folder / self.write("candidate.py", examples("python", "docs/recipes.md")[0] + CANDIDATE)
         election.check(self, self.rig, [sys.executable, "-B", str(program)], {**self.environment, "PYTHONPATH": f"{ROOT}/api/python"})
 
     def test_the_readme_has_the_bank_of_the_tutorial(self):

@@ -245,6 +245,9 @@ def list_routes(machine):
     def watch_keys(prefix):
         return {"{key}": prefix, "?": {"prefix": "", "watch": ""}}
 
+    def put_when_present(key, value):
+        return {"{key}": key, "?": {"wait": "60s"}, "headers": {"if-match": "*"}, "body": value.encode()}
+
     in_path = [row._replace(request=lambda s, row=row: in_url(row.request(s))) for row in list_machine_rows(QUERIES, "hashmap")
                if not row.name.startswith(("history", "revertible"))]  # A service has no history.
     queries = list_machine_rows(QUERIES, machine)
@@ -268,8 +271,10 @@ def list_routes(machine):
                              Held("other keys", lambda s: watch_keys(s.text())), Held("one range", lambda s: watch_keys("large/")),
                              *[Scan("a history", lambda s: {"{key}": "large/", "?": {"prefix": "", "history": ""}})] * (machine == "hashmap"),
                              *in_path * (machine == "service")],
-        "PUT /v1/kv/{key}": [kind("", lambda s: {"{key}": s.text(), "?": {"ttl": f"{TTL_S}s"}, "body": s.value().encode()})
-                             for kind in (Point, Burst)],
+        "PUT /v1/kv/{key}": [*(kind("", lambda s: {"{key}": s.text(), "?": {"ttl": f"{TTL_S}s"}, "body": s.value().encode()})
+                               for kind in (Point, Burst)),
+                             Held("waiting for other keys", lambda s: put_when_present(s.text(), s.value())),
+                             Held("waiting for one key", lambda s: put_when_present("absent", s.value()))],
         "DELETE /v1/kv/{key}": [Point("one key", lambda s: {"{key}": s.planted()}),
                                 Wipe("all keys", lambda s: {"{key}": "k/", "?": {"prefix": ""}})],
         "GET /v1/log": [Scan("", lambda s: {"?": {"limit": 1000}})],
@@ -290,7 +295,7 @@ SHORT = "|".join(["Watch/Watch one range", "KV/Range large", "KV/Txn ignore_valu
 EXEMPT = {
     "only members send it": [
         *(f"POST /raft/v1/{name}" for name in "append_entries request_vote read_index propose probe timeout_now transfer members install_snapshot "
-          "snapshot".split()), *(f"GET /raft/v1/{name}" for name in "status events reach trace/{id} failover tracebacks settings".split()),
+          "snapshot waiters".split()), *(f"GET /raft/v1/{name}" for name in "status events reach trace/{id} failover tracebacks settings".split()),
         "GET /raft/v1/token_uses"],
     "it changes the cluster, and has no size": [
         "POST /v1/leader/transfer", "POST /v1/upgrade", "POST /v1/members", "PUT /v1/members", "POST /v1/members/{id}/promote",

@@ -88,6 +88,7 @@ ROUTES = {
     "POST /raft/v1/install_snapshot": [Use("peer", "term", snapshot_chunk)],
     "POST /raft/v1/snapshot": [Use("peer", "snapshot")],
     "POST /raft/v1/read_index": [Use("peer", None, peer_message), Use("peer", None, forwarded_query, at="leader")],
+    "POST /raft/v1/waiters": [Use("peer", None, lambda f, node: peer_message(f, node, term=f.term, notices=[{"type": "leave", "waiter": 1}]))],
     "POST /raft/v1/probe": [Use("peer", None, lambda f, node: peer_message(f, node, machine="any", list=f.members([1], [])))],
     **{f"GET /raft/v1/{name}": [Use("peer")]
        for name in ("status", "events", "reach", "trace/{id}", "failover", "tracebacks", "settings", "token_uses")},
@@ -153,7 +154,8 @@ def machine_uses(row, machine):
         return lambda f, node: getattr(f.machine, kind)()[number]
     commands, queries = range(len(machine.commands())), range(len(machine.queries()))
     if row["body"] == "command":
-        return [Use("write", "state", sample("commands", number)) for number in commands]
+        waiting = Use("write", "state", lambda f, node: {"?": {"wait": "20s"}, **f.machine.write_if_present()})
+        return [Use("write", "state", sample("commands", number)) for number in commands] + [waiting] * (machine.argument == "hashmap")
     return [Use("read", None, sample("queries", number), reveals=number == 0) for number in queries] + [
         Use("read", None, sample("commands", number)) for number in commands]
 

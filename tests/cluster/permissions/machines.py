@@ -49,10 +49,13 @@ class Hashmap(Machine):
         """The first command puts the secret into the history."""
         return [{"op": "put", "key": self.key, "value": self.value}, {"op": "set", "key": self.key, "value": self.value, "ttl_ms": TTL_S * 1000}]
 
+    def write_if_present(self):
+        return {"op": "set", "key": self.key, "value": 1, "if": {"absent": False}}
+
     def commands(self):
         put = {"op": "put", "key": self.key, "value": 1}
         return [put, {"op": "cas", "key": self.key, "expected": self.value, "value": 1}, {"op": "delete", "key": self.key},
-                {"op": "set", "key": self.key, "value": 1, "if": {"absent": False}}, {"op": "touch", "key": self.key, "ttl_ms": TTL_S * 2000},
+                self.write_if_present(), {"op": "touch", "key": self.key, "ttl_ms": TTL_S * 2000},
                 {"op": "txn", "if": [{"key": self.key, "absent": False}], "then": [put], "else": [put]},
                 {"op": "set", "key": self.key, "value": "1", "untyped": True},
                 {"op": "set", "key": self.key + "-lasting", "value": 1, "unless_ttl": True},
