@@ -1,13 +1,12 @@
-/* Lets a conditional write wait until its condition holds, in order of arrival at the leader (docs/architecture.md, "Writes
- * that wait").
+/* Lets a conditional write wait until its condition holds, in order of arrival at the leader.
+ * See docs/architecture.md, "Writes that wait".
  *
  * The write stays at the node that has received it, and only its condition goes to the leader's queue of that key. The
  * leader grants one waiter of a key at a time. The caller then proposes the write like any other, and leaves the queue. So
  * waiting has no effect, and a wrong grant costs only a write whose condition fails.
  *
- *     client's node               leader
- *     clients/waiters.h  --join, done, leave-->  clients/wait_queues.h
- *                        <----grant, over------ */
+ *     the client's node    --- join, done, leave --->    the leader
+ *     clients/waiters.h    <------ grant, over ------    clients/wait_queues.h */
 #ifndef RAFTD_NODE_WAITER_H
 #define RAFTD_NODE_WAITER_H
 
