@@ -26,7 +26,7 @@ function post(path, message) {
   });
 }
 
-await using client = new Client({ urls: url });
+const client = new Client({ urls: url });
 /** @type {Record<string, Side>} */
 const sides = {
   client,
@@ -60,3 +60,4 @@ for await (const line of createInterface(process.stdin)) {
   const { user, system } = process.cpuUsage(begun);
   console.log((user + system) / 1e6 / callers / calls);
 }
+await client.close();

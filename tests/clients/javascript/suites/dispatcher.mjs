@@ -1,4 +1,5 @@
 // Calls that go straight to undici's dispatcher, and those that must go through a `fetch`.
+import { subscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { runProgram } from "../program.mjs";
@@ -69,11 +70,15 @@ export const tests = {
     equal(await runProgram(urls, source), "UnknownOutcome\n1");
   },
 
-  "a response may follow an interim one, and split a character": ({ connect }) => withServer((_, response) => {
+  "a response may follow an interim one, and split a character": ({ connect }) => withServer(async (_, response) => {
+    const { promise, resolve } = Promise.withResolvers();
+    subscribe("undici:request:headers", (message) => message.response.statusCode === 103 && setImmediate(resolve));
     response.writeEarlyHints({ link: "</a>; rel=preload" });
-    for (const byte of Buffer.from(SUCCESS)) response.write(Buffer.of(byte));
+    await promise;
+    response.writeHead(400);
+    for (const byte of Buffer.from('{"code":"invalid","detail":"€"}')) response.write(Buffer.of(byte));
     response.end();
-  }, async (urls) => equal((await connect({ urls }).query({})).result, "€")),
+  }, async (urls) => equal((await rejects(connect({ urls }).query({}), Rejected, "invalid")).detail, "€")),
 
   "a redirect is not followed": ({ connect }) => withServer((request, response) => {
     if (request.url === "/moved") response.end(SUCCESS);
