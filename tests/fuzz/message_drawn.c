@@ -1,5 +1,7 @@
 #include "tests/fuzz/message_drawn.h"
 
+#include "server/base/min_max.h"
+#include "server/peers/wait_notice.h"
 #include "tests/support/message_json.h"
 
 #include <stdio.h>
@@ -135,6 +137,24 @@ static void draw_entries(struct draw *draw, struct raft_append_entries *append, 
     draw_stamps(draw, entries, append->entry_count);
 }
 
+/* The key is a part of the input. */
+static struct wait_notice draw_notice(struct draw *draw) {
+    struct wait_notice notice = {.type = (enum wait_notice_type)(draw_byte(draw) % WAIT_NOTICE_TYPES)};
+    notice.waiter = draw_number(draw, 0);
+    if (notice.type == WAIT_NOTICE_JOIN) {
+        struct key_condition *condition = &notice.condition;
+        notice.command_hash = draw_number(draw, 0);
+        notice.wait_ms = draw_number(draw, 0);
+        condition->kind = (enum key_condition_kind)(draw_byte(draw) % KEY_CONDITION_KINDS);
+        condition->modified = draw_number(draw, 0);
+        condition->value = condition->kind == KEY_CONDITION_EQUALS ? *draw_command(draw) : (struct json_span){};
+        const size_t size = draw_byte(draw) % 8;
+        condition->key = (struct json_span){(const char *)draw->at, MIN(size, (size_t)(draw->end - draw->at))};
+        draw->at += condition->key.size;
+    }
+    return notice;
+}
+
 /* -- Comparing -- */
 
 static void same_bytes(const char *left, size_t left_size, const char *right, size_t right_size, const char *what) {
@@ -204,6 +224,16 @@ static void same_install(const struct message_install *left, const struct messag
     same_bytes(left->bytes, left->size, right->bytes, right->size, "other bytes in a piece");
 }
 
+static void same_notice(const struct wait_notice *left, const struct wait_notice *right) {
+    const struct key_condition *a = &left->condition;
+    const struct key_condition *b = &right->condition;
+    require(left->type == right->type && left->waiter == right->waiter && left->command_hash == right->command_hash &&
+                left->wait_ms == right->wait_ms && a->kind == b->kind && a->modified == b->modified,
+            "another notice");
+    same_bytes(a->key.data, a->key.size, b->key.data, b->key.size, "another awaited key");
+    same_bytes(a->value.data, a->value.size, b->value.data, b->value.size, "another awaited value");
+}
+
 static void same(const struct message_request *left, const struct message_request *right) {
     require(left->kind == right->kind && left->round == right->round && left->address.from == right->address.from &&
                 left->address.to == right->address.to && strcmp(left->address.cluster_id, right->address.cluster_id) == 0 &&
@@ -229,6 +259,11 @@ static void same(const struct message_request *left, const struct message_reques
         break;
     case MESSAGE_INSTALL_SNAPSHOT:
         same_install(&left->install, &right->install);
+        break;
+    case MESSAGE_WAITERS:
+        require(left->waiters.term == right->waiters.term, "another term");
+        same_bytes(left->waiters.notices.data, left->waiters.notices.size, right->waiters.notices.data,
+                   right->waiters.notices.size, "other notices");
         break;
     default:
         break;
@@ -290,6 +325,29 @@ static void check_piece(struct draw *draw, struct message_request *request) {
     buffer_release(body);
 }
 
+static void check_notices(struct draw *draw, struct message_request *request) {
+    struct wait_notice notices[ENTRIES_MAX];
+    struct json_writer writer = {};
+    const size_t count = draw_byte(draw) % (ENTRIES_MAX + 1);
+    json_write_array_begin(&writer);
+    for (size_t i = 0; i < count; i++) {
+        notices[i] = draw_notice(draw);
+        wait_notice_write(&notices[i], &writer);
+    }
+    json_write_array_end(&writer);
+    request->waiters = (struct message_waiters){.term = draw_number(draw, 0), .notices = {writer.data, writer.size}};
+    check_body(request);
+    struct json_cursor cursor = json_open(request->waiters.notices);
+    for (size_t i = 0; i < count; i++) {
+        struct json_span object;
+        struct wait_notice again;
+        require(json_next_element(&cursor, &object) && wait_notice_read(object, i, &again, nullptr), "a notice is refused");
+        same_notice(&notices[i], &again);
+        free(again.key_bytes);
+    }
+    json_writer_discard(&writer);
+}
+
 void message_drawn_check(enum message_kind kind, const uint8_t *data, size_t size) {
     struct draw draw = {data, data + size};
     struct message_request request;
@@ -348,6 +406,9 @@ void message_drawn_check(enum message_kind kind, const uint8_t *data, size_t siz
         break;
     case MESSAGE_INSTALL_SNAPSHOT:
         check_piece(&draw, &request);
+        return;
+    case MESSAGE_WAITERS:
+        check_notices(&draw, &request);
         return;
     case MESSAGE_PROBE: /* Members are drawn by the node target. */
     case MESSAGE_CHANGE:

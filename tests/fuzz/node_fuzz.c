@@ -440,10 +440,39 @@ static void receive_append(void) {
     }
 }
 
+/* Notices about a few waiters of the keys that the other requests write. */
+static void receive_notices(void) {
+    struct message_request request = request_of(MESSAGE_WAITERS);
+    struct json_writer writer = {};
+    json_write_array_begin(&writer);
+    for (size_t count = next() % 4; count > 0; count--) {
+        const uint8_t who = next();
+        const uint8_t what = next();
+        const struct wait_notice notice = {.type = (enum wait_notice_type)(who % WAIT_NOTICE_TYPES),
+                                           .waiter = who >> 6,
+                                           .command_hash = what & 1,
+                                           .wait_ms = (what & 2) != 0 ? RAFT_NUMBER_MAX : what,
+                                           .condition = {.key = json_span_of((what & 4) != 0 ? "p" : ""),
+                                                         .kind = (enum key_condition_kind)(what % KEY_CONDITION_KINDS),
+                                                         .modified = what >> 4,
+                                                         .value = json_span_of("1")}};
+        wait_notice_write(&notice, &writer);
+    }
+    json_write_array_end(&writer);
+    request.waiters = (struct message_waiters){.term = any_term(), .notices = {writer.data, writer.size}};
+    deliver(&request);
+    json_writer_discard(&writer);
+}
+
 static void receive_other(void) {
     static const enum message_kind kinds[] = {MESSAGE_READ_INDEX,  MESSAGE_PROPOSE,  MESSAGE_PROBE,
                                               MESSAGE_TIMEOUT_NOW, MESSAGE_TRANSFER, MESSAGE_CHANGE};
-    enum message_kind kind = kinds[next() % 6];
+    const uint8_t choice = next();
+    if (choice >= 222) { /* About a seventh. */
+        receive_notices();
+        return;
+    }
+    enum message_kind kind = kinds[choice % 6];
     struct message_request request = request_of(kind);
     uint8_t bits = next();
     struct json_span commands[2] = {{"{\"op\":\"put\",\"key\":\"p\",\"value\":1}", 32}, {"1", 1}};
@@ -619,6 +648,7 @@ static void fill_answer(const struct sent *sent, uint8_t bits, struct message_an
         answer->install.window = bits >> 2;
         break;
     case MESSAGE_PROPOSE:
+    case MESSAGE_WAITERS:
     case MESSAGE_KIND_COUNT:
         break;
     }

@@ -114,6 +114,7 @@ static void on_call(void *context, enum fake_call_kind kind) {
     static const unsigned roles[] = {
         [FAKE_PROPOSE] = HELD_WRITE | HELD_ADMIN,
         [FAKE_CHANGE_SESSION] = HELD_WRITE | HELD_ADMIN,
+        [FAKE_JOIN_QUEUE] = HELD_WRITE | HELD_ADMIN,
         [FAKE_AWAIT_LEVEL] = HELD_ADMIN,
         [FAKE_READ_SESSION] = HELD_WRITE | HELD_ADMIN,
         [FAKE_QUERY] = HELD_ANY_BUT_PEER,
@@ -128,6 +129,15 @@ static void on_call(void *context, enum fake_call_kind kind) {
         [FAKE_EVENTS] = HELD_ANY_BUT_PEER | HELD_PEER,
     };
     require_one_of(context, roles[kind], "a call that nobody who asked may make has reached the node");
+    /* The node's only result may count as a failed condition, after which the write would wait again without end. */
+    struct node *node = ((struct world *)context)->node;
+    if (kind == FAKE_JOIN_QUEUE) {
+        const bool follows_write = node->call_count > 0 && fake_node_last(node)->kind == FAKE_PROPOSE;
+        node->decision = (struct problem){};
+        if (follows_write) {
+            problem_set(&node->decision, PROBLEM_CONDITION_FAILED, false, "the wait is over");
+        }
+    }
 }
 
 /* Asked for the samples, too: once a second, for nobody. */

@@ -136,12 +136,33 @@ static void end_propose(struct node *node, const struct fake_call *call) {
     }
 }
 
+static void respond_to_peer(struct node *node, const struct fake_call *call) {
+    struct message_answer answer = {.kind = call->message, .from = 1, .term = 7, .round = 5, .problem = node->problem};
+    strcpy(answer.incarnation, INCARNATION);
+    if (call->message == MESSAGE_REQUEST_VOTE) {
+        answer.raft = (struct raft_message){.type = RAFT_VOTE_ANSWER, .from = 1, .to = 2, .term = 7, .round = 5};
+        answer.raft.vote_answer.vote_granted = true;
+    } else if (call->message == MESSAGE_APPEND_ENTRIES || call->message == MESSAGE_TIMEOUT_NOW) {
+        bool append = call->message == MESSAGE_APPEND_ENTRIES;
+        answer.raft = (struct raft_message){
+            .type = append ? RAFT_APPEND_ANSWER : RAFT_TIMEOUT_NOW_ANSWER, .from = 1, .to = 2, .term = 7, .round = 5};
+    } else if (call->message == MESSAGE_PROBE) {
+        answer.probe = (struct message_probe_answer){.state = MESSAGE_FORMED, .leader = 2, .machine = "hashmap"};
+    } else if (call->message == MESSAGE_INSTALL_SNAPSHOT) {
+        answer.install.stored = call->count;
+        answer.install.installed = false;
+    }
+    node->reply(node->reply_context, call->ticket, &answer);
+}
+
 static void end(struct node *node, struct fake_call *call) {
     call->answered = true;
     if (call->kind == FAKE_PROPOSE || call->kind == FAKE_CHANGE_SESSION) {
         end_propose(node, call);
     } else if (call->kind == FAKE_AWAIT_LEVEL) {
         call->level_done(call->context, &node->problem, node->status.level);
+    } else if (call->kind == FAKE_JOIN_QUEUE) {
+        call->wait_done(call->context, node->problem.code != PROBLEM_NONE ? &node->problem : &node->decision);
     } else if (call->kind == FAKE_QUERY || call->kind == FAKE_READ_SESSION) {
         struct json_writer writer = {0};
         bool asks = call->kind != FAKE_QUERY || call->sizes[0] > 0;
@@ -188,22 +209,7 @@ static void end(struct node *node, struct fake_call *call) {
             call->query_watcher.ended(call->context, &node->problem);
         }
     } else {
-        struct message_answer answer = {.kind = call->message, .from = 1, .term = 7, .round = 5, .problem = node->problem};
-        strcpy(answer.incarnation, INCARNATION);
-        if (call->message == MESSAGE_REQUEST_VOTE) {
-            answer.raft = (struct raft_message){.type = RAFT_VOTE_ANSWER, .from = 1, .to = 2, .term = 7, .round = 5};
-            answer.raft.vote_answer.vote_granted = true;
-        } else if (call->message == MESSAGE_APPEND_ENTRIES || call->message == MESSAGE_TIMEOUT_NOW) {
-            bool append = call->message == MESSAGE_APPEND_ENTRIES;
-            answer.raft = (struct raft_message){
-                .type = append ? RAFT_APPEND_ANSWER : RAFT_TIMEOUT_NOW_ANSWER, .from = 1, .to = 2, .term = 7, .round = 5};
-        } else if (call->message == MESSAGE_PROBE) {
-            answer.probe = (struct message_probe_answer){.state = MESSAGE_FORMED, .leader = 2, .machine = "hashmap"};
-        } else if (call->message == MESSAGE_INSTALL_SNAPSHOT) {
-            answer.install.stored = call->count;
-            answer.install.installed = false;
-        }
-        node->reply(node->reply_context, call->ticket, &answer);
+        respond_to_peer(node, call);
     }
 }
 
@@ -288,6 +294,25 @@ uint64_t node_propose(struct node *node, const struct node_proposal *proposal, s
     call->count = proposal->count;
     call->propose_done = done;
     return call->ticket;
+}
+
+struct node_waiter *node_join_queue(struct node *node, const struct node_waiting_write *write, node_wait_done done,
+                                    void *context) {
+    assert(write->wait_ms >= 1 && write->wait_ms <= NODE_TIMEOUT_MAX_MS);
+    struct fake_call *call = add_waiting(node, FAKE_JOIN_QUEUE, write->wait, context);
+    call->texts[0] = memory_text(write->condition.key.data, write->condition.key.size);
+    call->sizes[0] = write->condition.key.size;
+    call->awaited = write->condition.kind;
+    call->wait_ms = write->wait_ms;
+    call->wait_done = done;
+    return (void *)call;
+}
+
+void node_leave_queue(struct node *, struct node_waiter *waiter, bool has_taken_effect) {
+    struct fake_call *call = (void *)waiter;
+    assert(!call->cancelled && (call->answered || !has_taken_effect));
+    call->cancelled = true;
+    call->has_taken_effect = has_taken_effect;
 }
 
 bool node_has_capacity(const struct node *node, uint64_t bytes) {

@@ -6,6 +6,7 @@
 
 #include "server/node/key_stream.h"
 #include "server/node/node.h"
+#include "server/node/waiter.h"
 
 enum fake_call_kind {
     FAKE_PROPOSE,
@@ -20,6 +21,7 @@ enum fake_call_kind {
     FAKE_WATCH,
     FAKE_WATCH_QUERY,
     FAKE_WATCH_KEYS,
+    FAKE_JOIN_QUEUE, /* Its key is in texts[0]. It is cancelled once it has left the queue. */
     FAKE_RECEIVE,
     FAKE_EVENTS /* Is told of, and no call to be answered. */
 };
@@ -63,6 +65,10 @@ struct fake_call {
     struct key_watcher key_watcher; /* Ended by fake_node_turn; the test sends the events. */
     struct key_position position;   /* Its last key is in texts[1]. The result of node_watch_keys_position. */
     unsigned resumed;               /* How often the watch was. */
+    node_wait_done wait_done;
+    enum key_condition_kind awaited;
+    uint32_t wait_ms;
+    bool has_taken_effect; /* The argument of node_leave_queue. */
 };
 
 struct node {
@@ -87,6 +93,7 @@ struct node {
     uint64_t free_bytes;              /* The largest request that the queue has space for; 0: any. */
     bool hold;                        /* Answers nobody until told otherwise. */
     struct problem problem;           /* Unless PROBLEM_NONE: how every call ends. */
+    struct problem decision;          /* How a wait in a queue ends otherwise; PROBLEM_NONE grants it. */
     size_t good_lines;                /* With a problem: so many lines of a proposal are done before it. */
     const char *result;               /* JSON; of proposals and queries. */
     const struct machine *machine;    /* Answers these instead; NULL: none. */

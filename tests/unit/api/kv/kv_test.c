@@ -350,6 +350,9 @@ static const struct {
     {"PUT", KV "k", "If-None-Match: \"7\r\n", "with their quotes"},
     {"PUT", KV "k", "If-Match: \"7\"\r\nIf-Match: \"8\"\r\n", "once, with commas"},
     {"GET", KV "k?wait=1s", "If-Match: *\r\n", "use If-None-Match"},
+    {"PUT", KV "k?wait=1s", "", "a write with wait needs"},
+    {"DELETE", KV "k?wait=1s", "If-Match: \"7\", \"8\"\r\n", "one ETag"},
+    {"DELETE", KV "k?prefix&wait=1s", "", "a write with wait needs"},
     {"GET", "/v1/kv", "", "/v1/kv/?prefix"},
     {"DELETE", "/v1/kv?prefix", "", "?prefix&all"},
     {"PUT", KV "k", "If-Match: *\r\nIf-None-Match: *\r\n", "not both"},
@@ -363,6 +366,29 @@ START_TEST(invalid_requests_do_not_reach_the_node) {
     harness->api->options.kv_dialect = NULL;
     expect(harness, "PUT", KV "k", "", "v", 404, "/v1/propose");
     ck_assert_uint_eq(harness->node->call_count, 0);
+    end(harness);
+}
+END_TEST
+
+/* Requires that the call at `at` has waited for the key k, and has left the queue. */
+static void expect_wait(const struct node *node, size_t at, enum key_condition_kind kind, bool has_taken_effect) {
+    const struct fake_call *call = &node->calls[at];
+    ck_assert(call->kind == FAKE_JOIN_QUEUE && call->awaited == kind && call->cancelled);
+    ck_assert_str_eq(call->texts[0], "k");
+    ck_assert(call->has_taken_effect == has_taken_effect);
+}
+
+START_TEST(write_with_wait_is_proposed_only_after_its_grant) {
+    struct harness *harness = begin(_i);
+    put_key(harness, KV "k?wait=9s", "If-None-Match: *\r\n", "v");
+    ck_assert_uint_eq(harness->node->call_count, 2);
+    expect_wait(harness->node, 0, KEY_CONDITION_ABSENT, true);
+    ck_assert_uint_eq(harness->node->calls[0].wait_ms, 9000);
+
+    problem_set(&harness->node->decision, PROBLEM_CONDITION_FAILED, false, "the wait is over");
+    expect(harness, "DELETE", KV "k?wait=9s", "If-Match: *\r\n", "", 412, "the wait is over");
+    ck_assert_uint_eq(harness->node->call_count, 3);
+    expect_wait(harness->node, 2, KEY_CONDITION_PRESENT, false);
     end(harness);
 }
 END_TEST
@@ -451,6 +477,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, only_listed_pages_may_write);
     tcase_add_loop_test(tcase, a_dropped_result_never_confirms_a_condition, 0, 2);
     tcase_add_loop_test(tcase, a_304_announces_no_body, 0, 3);
+    tcase_add_loop_test(tcase, write_with_wait_is_proposed_only_after_its_grant, HASHMAP, ETCD + 1);
     tcase_add_test(tcase, a_wait_ends_only_with_another_version);
 }
 

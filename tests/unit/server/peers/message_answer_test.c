@@ -27,6 +27,7 @@ static const struct {
     {MESSAGE_TRANSFER, "{" HEAD ",\"leader_id\":3,\"leader_term\":8}"},
     {MESSAGE_INSTALL_SNAPSHOT, "{" HEAD ",\"stored\":4096,\"installed\":true}"},
     {MESSAGE_CHANGE, "{" HEAD ",\"members_index\":9,\"members\":" MEMBERS "}"},
+    {MESSAGE_WAITERS, "{" HEAD "}"},
     {MESSAGE_APPEND_ENTRIES, "{" HEAD ",\"success\":false,\"conflict_term\":3,\"conflict_index\":17,\"promise_ms\":0}"},
     {MESSAGE_PROBE, "{" HEAD ",\"state\":\"blank\",\"machine\":\"register\",\"list\":" LIST "}"},
     {MESSAGE_PROPOSE, "{" HEAD ",\"lines\":[]}"},
@@ -297,8 +298,8 @@ END_TEST
 START_TEST(an_answer_of_another_kind_is_none) {
     for (size_t i = 0; i < MESSAGE_KIND_COUNT; i++) {
         for (int kind = 0; kind < MESSAGE_KIND_COUNT; kind++) {
-            /* That a request to campaign arrived is all that is answered to it: any answer says that. */
-            if (kind != (int)good[i].kind && kind != MESSAGE_TIMEOUT_NOW) {
+            /* The response to these two says only that the request has arrived, as any response does. */
+            if (kind != (int)good[i].kind && kind != MESSAGE_TIMEOUT_NOW && kind != MESSAGE_WAITERS) {
                 assert_refused((enum message_kind)kind, 200, good[i].text);
             }
         }

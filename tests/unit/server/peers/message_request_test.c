@@ -28,6 +28,7 @@ static const char *const texts[MESSAGE_KIND_COUNT] = {
     [MESSAGE_TRANSFER] = "{" HEAD ",\"transfer_to\":2,\"timeout_ms\":60000}",
     [MESSAGE_PROPOSE] = "{" HEAD ",\"term\":7,\"run\":9,\"sequence\":3,\"timeout_ms\":5000,"
                         "\"commands\":[10000000000000000001,{\"b\":1,\"a\" :\t[]},\"\\u00e9\",null]}",
+    [MESSAGE_WAITERS] = "{" HEAD ",\"term\":7,\"notices\":[{\"type\":\"grant\",\"waiter\":3}]}",
     [MESSAGE_PROBE] =
         "{\"from\":1,\"from_incarnation\":\"" ONE "\",\"to\":2,\"round\":0,\"machine\":\"hashmap\",\"list\":"
         "{\"voters\":[{\"id\":1,\"url\":\"http://a\"},{\"id\":2,\"url\":\"http://b:1\"}],\"learners\":[],\"outgoing\":[]}}",
@@ -281,7 +282,7 @@ END_TEST
 static bool takes_any_of_its_type(enum message_kind kind, const char *name) {
     bool whose = strcmp(name, "cluster_id") == 0 || strcmp(name, "to_incarnation") == 0;
     return (whose && kind != MESSAGE_PROBE) || strcmp(name, "machine") == 0 || strcmp(name, "commands") == 0 ||
-           strcmp(name, "pre_vote") == 0 || may_be_left_out(name);
+           strcmp(name, "notices") == 0 || strcmp(name, "pre_vote") == 0 || may_be_left_out(name);
 }
 
 static void assert_other_types_refused(enum message_kind kind, const char *name, enum json_type type) {
@@ -336,6 +337,7 @@ static const struct {
     {MESSAGE_PROPOSE, "run", false},
     {MESSAGE_PROPOSE, "sequence", false},
     {MESSAGE_PROPOSE, "timeout_ms", false},
+    {MESSAGE_WAITERS, "term", false},
 };
 
 START_TEST(a_number_out_of_range_is_named) {
@@ -421,6 +423,11 @@ END_TEST
 
 START_TEST(no_commands_are_no_proposal) {
     assert_refused_when(MESSAGE_PROPOSE, "commands", "[]", "\"commands\" must not be empty");
+}
+END_TEST
+
+START_TEST(one_malformed_notice_rejects_the_request) {
+    assert_refused_when(MESSAGE_WAITERS, "notices", "[{\"type\":\"done\",\"waiter\":3},{}]", "notices[1]");
 }
 END_TEST
 
@@ -551,6 +558,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, no_log_is_ahead_of_its_term);
     tcase_add_test(tcase, a_body_that_is_no_object_is_refused);
     tcase_add_test(tcase, no_commands_are_no_proposal);
+    tcase_add_test(tcase, one_malformed_notice_rejects_the_request);
     tcase_add_test(tcase, a_machine_has_a_name_of_limited_length);
     tcase_add_test(tcase, unknown_members_are_passed_over_and_the_last_of_duplicates_counts);
     tcase_add_test(tcase, fields_may_come_in_any_order);
