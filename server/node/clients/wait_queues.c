@@ -5,6 +5,7 @@
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/base/table.h"
+#include "server/base/work.h"
 #include "server/machine/btree/cow_tree.h"
 #include "server/machine/traits.h"
 #include "server/node/clients/reads.h"
@@ -40,6 +41,7 @@ struct wait_queue {
     struct wait_place *first;
     struct wait_place *last;
     struct wait_place *granted; /* nullptr: none. */
+    size_t present_count;       /* The waiters whose conditions can hold while the key exists. */
     bool is_changed;            /* It is on that stack. */
     bool has_passed_over;       /* A waiter's condition holds, but its node does not respond. */
     char key_bytes[];
@@ -124,6 +126,10 @@ static size_t count_vacant_bytes(const struct wait_place *place) {
     return sizeof *place + sizeof *place->queue + place->queue->key.size;
 }
 
+static size_t count_present(const struct wait_place *place) {
+    return place->state != PLACE_VACANT && place->condition.kind != KEY_CONDITION_ABSENT ? 1 : 0;
+}
+
 /* Undoes all that belongs to the place's state. It stays in its queue. */
 static void end_state(struct wait_queues *queues, struct wait_place *place) {
     if (place->state == PLACE_VACANT) {
@@ -133,6 +139,7 @@ static void end_state(struct wait_queues *queues, struct wait_place *place) {
     }
     table_remove(&queues->by_waiter, place, order_by_waiter);
     queues->waiter_count--;
+    place->queue->present_count -= count_present(place);
     free((char *)place->condition.value.data);
     if (place->state == PLACE_GRANTED) {
         place->queue->granted = nullptr;
@@ -231,6 +238,7 @@ static void join_queue(struct node *node, raft_node_id from, const struct wait_n
     place->condition.value = (struct json_span){value.size > 0 ? memory_copy(value.data, value.size) : nullptr, value.size};
     table_add(&queues->by_waiter, place, order_by_waiter);
     queues->waiter_count++;
+    queue->present_count += count_present(place);
     schedule_sweep(queues, node->now_ms, place->deadline_ms);
 
     /* Most waiters join a lock that is held, and need no search of the queue. */
@@ -272,7 +280,11 @@ static void grant_first(struct node *node, struct wait_queue *queue) {
     struct key_entry storage;
     const struct key_entry *entry = read_key(node, queue->key, &storage);
     queue->has_passed_over = false;
+    if (entry != nullptr && queue->present_count == 0) { /* A lock that is held needs no search. */
+        return;
+    }
     for (struct wait_place *place = queue->first; place != nullptr; place = place->next) {
+        work_count(1, 0);
         if (place->state != PLACE_WAITING || !key_condition_holds(&place->condition, entry)) {
             continue;
         }
@@ -323,6 +335,16 @@ static void confirm_state(struct node *node) {
     }
 }
 
+/* If only the silence of its node has kept a waiter from its grant, it gets one now, which delays nobody. */
+static void end_wait(struct node *node, struct wait_place *place) {
+    const struct wait_queue *queue = place->queue;
+    struct key_entry entry;
+    const bool is_passed_over = queue->has_passed_over && queue->granted == nullptr &&
+                                key_condition_holds(&place->condition, read_key(node, queue->key, &entry));
+    notify_waiter(node, place, is_passed_over ? WAIT_NOTICE_GRANT : WAIT_NOTICE_OVER);
+    vacate_place(node, place);
+}
+
 static void sweep_place(struct node *node, struct wait_place *place) {
     struct wait_queues *queues = node->wait_queues;
     if (place->state == PLACE_GRANTED) {
@@ -334,8 +356,7 @@ static void sweep_place(struct node *node, struct wait_place *place) {
             remove_place(queues, place);
         }
     } else if (place->deadline_ms <= queues->confirmed_ms) {
-        notify_waiter(node, place, WAIT_NOTICE_OVER);
-        vacate_place(node, place);
+        end_wait(node, place);
     } else if (place->deadline_ms <= node->now_ms) {
         confirm_state(node);
     } else {
@@ -379,12 +400,15 @@ void wait_queues_check_invariants(const struct wait_queues *queues) {
     size_t waiter_count = 0;
     size_t vacant_bytes = 0;
     for (const struct wait_queue *queue = queues->list; queue != nullptr; queue = queue->next) {
+        size_t present_count = 0;
         for (const struct wait_place *place = queue->first; place != nullptr; place = place->next) {
             INVARIANT("a key has at most one granted waiter", (place->state == PLACE_GRANTED) == (place == queue->granted));
             vacant_bytes += place->state == PLACE_VACANT ? count_vacant_bytes(place) : 0;
             waiter_count += place->state != PLACE_VACANT ? 1 : 0;
+            present_count += count_present(place);
             count++;
         }
+        INVARIANT("a queue counts the waiters that an existing key can satisfy", present_count == queue->present_count);
     }
     INVARIANT("the counters of the waiters' places equal their sums",
               count == queues->place_count && waiter_count == queues->waiter_count && vacant_bytes == queues->vacant_bytes);

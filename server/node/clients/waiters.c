@@ -166,13 +166,14 @@ void node_leave_queue(struct node *node, struct node_waiter *waiter, bool has_ta
 
 /* -- Notices -- */
 
-static void receive_decision(struct node *node, const struct wait_notice *notice) {
+/* A grant may be for this node's last run, and arrive before this one knows the keeper. */
+static void receive_decision(struct node *node, raft_node_id from, const struct wait_notice *notice) {
     struct waiters *waiters = node->waiters;
     struct node_waiter *waiter = table_find(&waiters->by_id, &notice->waiter, table_by_id);
     if (waiter == nullptr && notice->type == WAIT_NOTICE_GRANT) {
-        notify_keeper(node, &(struct wait_notice){.type = WAIT_NOTICE_LEAVE, .waiter = notice->waiter});
+        wait_notices_post(node, from, &(struct wait_notice){.type = WAIT_NOTICE_LEAVE, .waiter = notice->waiter});
     }
-    if (waiter == nullptr || waiter->list != &waiters->waiting) {
+    if (waiter == nullptr || waiter->list != &waiters->waiting || from != get_keeper(node)) {
         return;
     }
     if (notice->type == WAIT_NOTICE_OVER) {
@@ -194,9 +195,7 @@ static void receive_notices(struct node *node, raft_node_id from, struct json_sp
     struct wait_notice notice;
     while (json_next_element(&cursor, &object) && wait_notice_read(object, 0, &notice, nullptr)) {
         if (notice.type == WAIT_NOTICE_GRANT || notice.type == WAIT_NOTICE_OVER) {
-            if (from == get_keeper(node)) {
-                receive_decision(node, &notice);
-            }
+            receive_decision(node, from, &notice);
         } else if (get_keeper(node) == node->options.id && is_supported(node, &notice)) {
             wait_queues_receive(node, from, &notice);
         }
