@@ -50,11 +50,14 @@ class WaitCase(ClusterTest):
     def release(self):
         self.assertEqual(self.leader.ask("DELETE", "/v1/kv/locks/a").json()["deleted"], 1)
 
+    def read_holder(self):
+        response = self.leader.ask("GET", "/v1/kv/locks/a")
+        return response.status == 200 and response.body
+
     def assert_next_holder(self, connection, value):
         """Releases the lock, and returns the index at which that waiter has taken it."""
         self.release()
-        self.assertEqual(wait_for(lambda: (found := self.leader.ask("GET", "/v1/kv/locks/a")).status == 200 and found.body, "a holder"),
-                         value.encode())
+        self.assertEqual(wait_for(self.read_holder, "a holder"), value.encode())
         response = Answer(connection.getresponse())
         self.assertEqual(response.status, 200, response)
         return response.json()["index"]
@@ -100,6 +103,17 @@ class OrderTest(WaitCase):
         self.assert_next_holder(staying, "staying")
         self.release()
         self.take()
+
+    def test_a_waiter_that_has_just_gone_does_not_use_its_grant(self):
+        self.start(election="5s")
+        self.take()
+        gone, staying = self.enqueue(self.nodes[0], "gone"), self.enqueue(self.nodes[1], "staying")
+        self.nodes[0].freeze()  # It finds the closed connection and the grant at the same time.
+        gone.close()
+        self.release()
+        self.nodes[0].thaw()
+        self.assertEqual(wait_for(self.read_holder, "a holder"), b"staying")
+        self.assertEqual(staying.getresponse().status, 200)
 
     def test_a_lock_that_expires_passes_on(self):
         self.start()

@@ -123,10 +123,16 @@ static bool find_obstacle(const struct node *node, const struct node_waiter *wai
     return true;
 }
 
-/* The first attempt of a retry may have falsified the condition itself, as when it has taken a lock. */
+/* Returns true if the table of sessions has the write's outcome. A session is named after the index that has opened it, and
+ * this node may not have applied that yet. */
+static bool is_settled(const struct node *node, const struct origin *origin) {
+    return origin != nullptr && origin->session <= node->applier.applied.index && !node_is_busy(node) &&
+           node_is_known_retry(node, origin);
+}
+
+/* A retry must not wait: its first attempt may have made the condition false, as by taking a lock. */
 static void check_waiter(struct node *node, struct node_waiter *waiter) {
-    const bool is_retry = waiter->origin != nullptr && !node_is_busy(node) && node_is_known_retry(node, waiter->origin);
-    if (is_retry || find_obstacle(node, waiter, &waiter->problem)) {
+    if (is_settled(node, waiter->origin) || find_obstacle(node, waiter, &waiter->problem)) {
         move_waiter(waiter, &node->waiters->decided);
     }
 }
