@@ -54,6 +54,11 @@ uint64_t reading_session(const char *body, size_t size);
 /* Returns true if `key` is valid as an idempotency key. */
 bool propose_is_key(const char *key);
 
+/* Like raftclient_propose_keyed, but the command waits up to `wait_ms` at the leader for its condition. The call's timeout
+ * and `attempt_ms` include the wait. An `attempt_ms` of 0 stands for the client's. */
+const struct raftclient_answer *propose_waiting(struct raftclient *client, const char *key, const char *command,
+                                                uint32_t wait_ms, uint32_t attempt_ms);
+
 /* Closes the session, if there is one and a node responds within RAFTCLIENT_CLOSE_MS. */
 void propose_close(struct raftclient *client);
 

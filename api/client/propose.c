@@ -75,18 +75,17 @@ static const struct raftclient_answer *propose_in_session(struct raftclient *cli
     }
 }
 
+/* Runs `call`, which has the path and the times, as a proposal of the command. */
 static const struct raftclient_answer *propose_with_key(struct raftclient *client, const char *key, const char *command,
-                                                        size_t size, uint64_t deadline_ms) {
+                                                        size_t size, struct call call) {
     char header[HEADER_SIZE];
     snprintf(header, sizeof header, "Idempotency-Key: %s", key);
-    const struct call call = {.method = "POST",
-                              .path = "/v1/propose",
-                              .body = command,
-                              .body_size = size,
-                              .header = header,
-                              .kind = VERDICT_REPEATABLE,
-                              .takes_timeout = true,
-                              .deadline_ms = deadline_ms};
+    call.method = "POST";
+    call.body = command;
+    call.body_size = size;
+    call.header = header;
+    call.kind = VERDICT_REPEATABLE;
+    call.takes_timeout = true;
     call_run(client, &call);
     return read_answer(client);
 }
@@ -102,7 +101,8 @@ const struct raftclient_answer *raftclient_propose(struct raftclient *client, co
         client->options.use_keys = true;
     }
     char key[CLOCK_ID_SIZE];
-    return propose_with_key(client, clock_random_id(key), command, size, deadline_ms);
+    return propose_with_key(client, clock_random_id(key), command, size,
+                            (struct call){.path = "/v1/propose", .deadline_ms = deadline_ms});
 }
 
 bool propose_is_key(const char *key) {
@@ -121,7 +121,17 @@ const struct raftclient_answer *raftclient_propose_keyed(struct raftclient *clie
     if (!propose_is_key(key)) {
         return call_say(client, RAFTCLIENT_REJECTED, "bad_request", "a key is 1 to 128 printable ASCII characters");
     }
-    return propose_with_key(client, key, command, size, call_deadline(client));
+    return propose_with_key(client, key, command, size,
+                            (struct call){.path = "/v1/propose", .deadline_ms = call_deadline(client)});
+}
+
+const struct raftclient_answer *propose_waiting(struct raftclient *client, const char *key, const char *command,
+                                                uint32_t wait_ms, uint32_t attempt_ms) {
+    char path[PATH_SIZE];
+    (void)snprintf(path, sizeof path, "/v1/propose?wait=%" PRIu32 "ms", wait_ms);
+    call_begin(client);
+    return propose_with_key(client, key, command, strlen(command),
+                            (struct call){.path = path, .attempt_ms = attempt_ms, .deadline_ms = call_deadline(client)});
 }
 
 void propose_close(struct raftclient *client) {

@@ -18,6 +18,7 @@ type call struct {
 	cluster *cluster
 
 	attemptTimeout time.Duration // if 0, it grows with each round of the nodes
+	wait           time.Duration // if positive, how long the leader lets a write wait for its condition
 }
 
 // A response is the body of a successful command or query.
@@ -59,6 +60,9 @@ func (c call) proposeRepeatable(command, result any) error {
 
 func (c call) write(req *request, command, result any) (index uint64, err error) {
 	req.path = "/v1/propose"
+	if c.wait > 0 {
+		req.query = "wait=" + formatDuration(c.wait)
+	}
 	if req.body, err = encode(command); err != nil {
 		return 0, err
 	}

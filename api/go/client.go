@@ -67,6 +67,8 @@ func New(config Config) (*Client, error) {
 		calls:       make(semaphore, maxCalls),
 		staleReads:  make(semaphore, maxCalls),
 		releases:    make(semaphore, maxCalls),
+		lockTurns:   turns{width: maxWaiters},
+		updateTurns: turns{width: 1},
 		closed:      newTrigger(),
 	}
 	c.cluster.Store(new(cluster))

@@ -107,6 +107,12 @@ func keyNotFound(key string) error {
 	return newError(ErrNotFound, "key_not_found", "there is no key %q", key)
 }
 
+// hasCode reports whether err is an [*Error] with this code.
+func hasCode(err error, code string) bool {
+	var e *Error
+	return errors.As(err, &e) && e.Code == code
+}
+
 // unknownOutcome returns the error of a write that ended with err after an
 // attempt that may have applied it.
 func unknownOutcome(err *Error, idempotencyKey string) *Error {

@@ -50,10 +50,14 @@ func (r *request) encodeQuery(cl *cluster, a attempt) string {
 		query += "&min_index=" + strconv.FormatUint(index, 10)
 	}
 	if !r.omitsTimeout {
-		ms := (a.timeout + time.Millisecond - 1).Milliseconds()
-		query += "&timeout=" + strconv.FormatInt(ms, 10) + "ms"
+		query += "&timeout=" + formatDuration(a.timeout)
 	}
 	return strings.TrimPrefix(query, "&")
+}
+
+// formatDuration returns d as a parameter, rounded up to milliseconds.
+func formatDuration(d time.Duration) string {
+	return strconv.FormatInt((d+time.Millisecond-1).Milliseconds(), 10) + "ms"
 }
 
 // An exchange is an attempt in progress. Its timer aborts it if the node is

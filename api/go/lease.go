@@ -22,10 +22,12 @@ type lease struct {
 	value  json.RawMessage
 	ttl    time.Duration
 
-	renewed   atomic.Pointer[instant] // when the last successful renewal was sent
-	fence     uint64                  // the version of a lock's key, once acquired; 0 for a registration
-	created   bool                    // whether a creation has succeeded
-	unsettled string                  // the idempotency key of a creation that may still arrive
+	renewed      atomic.Pointer[instant] // when the successful creation or the last successful renewal was sent
+	fence        uint64                  // the version of a lock's key, once acquired; 0 for a registration
+	created      bool                    // whether a creation has succeeded
+	unsettled    string                  // the idempotency key of a creation that may still arrive
+	creationSent instant                 // when the idempotency key of the last creation was first sent
+	undoTimeout  time.Duration           // the timeout of the deletion after an unsettled creation
 }
 
 // newLease sends nothing. A ttl of 0 means the default.
@@ -40,7 +42,7 @@ func (c *Client) newLease(key string, value any, ttl time.Duration) (*lease, err
 	if err != nil {
 		return nil, err
 	}
-	return &lease{client: c, key: key, value: text, ttl: ttl}, nil
+	return &lease{client: c, key: key, value: text, ttl: ttl, undoTimeout: c.timeout}, nil
 }
 
 // renewalInterval returns the age at which a renewal is due.
@@ -72,19 +74,32 @@ func (l *lease) newCall(ctx context.Context, timeout time.Duration) call {
 }
 
 // create writes the key, and returns its version. Unless it may overwrite, it
-// fails with [ErrConflict] if the key exists.
+// returns 0 if the key exists, and still does after the call's wait. It repeats
+// an unsettled creation with its idempotency key, so that at most one can still
+// arrive.
 func (l *lease) create(c call, overwrite bool) (modified uint64, err error) {
 	command := setCommand(l.key, l.value, l.ttl)
-	idempotencyKey := randomID()
+	idempotencyKey := l.unsettled
+	if idempotencyKey == "" {
+		idempotencyKey, l.creationSent = randomID(), now()
+	}
 	if overwrite {
 		modified, err = c.propose(command, idempotencyKey, nil)
 	} else {
 		modified, err = c.proposeIf(command, 0, idempotencyKey)
 	}
-	if err == nil {
-		l.created = true
-	} else if !errors.Is(err, ErrRejected) {
+	switch {
+	case err == nil:
+		sent := l.creationSent
+		l.renewed.Store(&sent)
+		l.created, l.unsettled = true, ""
+	case errors.Is(err, ErrConflict): // The log has this result.
+		l.unsettled = ""
+	case !errors.Is(err, ErrRejected):
 		l.unsettled = idempotencyKey
+	}
+	if hasCode(err, "condition_failed") {
+		return 0, nil
 	}
 	return modified, err
 }
@@ -92,12 +107,11 @@ func (l *lease) create(c call, overwrite bool) (modified uint64, err error) {
 // renew reports whether the key still had the value, and a lock's fence. It
 // sends no idempotency key, so that a retry renews the key again.
 //
-// The caller waits for the first renewal of a lock. With a long time to live,
-// that has the attempts of any other call, because a frozen node would use up
-// its timeout.
-func (l *lease) renew(c call, first bool) (owned bool, err error) {
+// In the foreground, it has the attempts of any other call, because a frozen
+// node could use up the caller's timeout.
+func (l *lease) renew(c call, foreground bool) (owned bool, err error) {
 	c.queue = nil
-	if !first || l.attemptTimeout() <= firstAttemptTimeout {
+	if !foreground {
 		c.attemptTimeout = l.attemptTimeout()
 	}
 	sent := now()
@@ -117,7 +131,11 @@ func (l *lease) delete() (owned bool, err error) {
 	if !l.created && l.unsettled == "" {
 		return false, nil
 	}
-	c := l.newCall(context.Background(), shorter(l.ttl, l.client.timeout))
+	timeout := l.client.timeout
+	if l.unsettled != "" {
+		timeout = l.undoTimeout
+	}
+	c := l.newCall(context.Background(), shorter(l.ttl, timeout))
 	c.queue = l.client.releases
 	c.attemptTimeout = shorter(l.attemptTimeout(), firstAttemptTimeout)
 	command := deleteCommand(l.key).ifValue(l.value, 0)

@@ -7,12 +7,25 @@ import (
 	"time"
 )
 
-// errChanged ends the watch of a lock's key.
-var errChanged = errors.New("the key has changed")
+const (
+	// maxRound limits a round of a waiter, after which it notices a frozen node.
+	maxRound = 2500 * time.Millisecond
+
+	// firstRound fits into the grace of an ordinary attempt.
+	firstRound = 250 * time.Millisecond
+
+	// roundPause follows a round that has ended early.
+	roundPause = 50 * time.Millisecond
+
+	// maxWaiters is the number of a client's waiters for one lock that wait at
+	// the cluster. Each has a connection.
+	maxWaiters = 32
+)
 
 // Lock waits for a lock, and holds it until work returns or panics. The name is
 // a key, which nothing else may write. The lock excludes those of the other
-// clients and of raftctl. It is neither reentrant nor fair.
+// clients and of raftctl. Waiters get it in order of arrival. It is not
+// reentrant.
 //
 // Nothing interrupts work, so it must stop when held ends. That happens with
 // ctx, when the client is closed, and when the lock is lost. A process can
@@ -46,7 +59,7 @@ func (c *Client) Lock(ctx context.Context, name string, work func(held context.C
 	}
 	defer c.pool.release()
 
-	a := acquisition{lease: l, scope: scope{ctx, c.closed}, wait: newBudget(wait)}
+	a := acquisition{lease: l, scope: scope{ctx, c.closed}, wait: newBudget(wait), holder: "another client"}
 	if err := a.run(); err != nil {
 		l.delete() // If this fails, too, the key expires.
 		return asRejection(err)
@@ -86,92 +99,109 @@ type acquisition struct {
 	wait  budget
 
 	cluster *cluster // the cluster that has granted the lock
+	holder  string   // the value of the key at the last read
 }
 
-// run returns nil once the caller holds the lock.
+// run returns nil once the caller holds the lock. It waits in rounds, and keeps
+// its place at the leader from one to the next. Only the first fails in an
+// outage, and none keeps other calls waiting.
 func (a *acquisition) run() error {
-	if acquired, err := a.try(); acquired || err != nil {
+	if err := a.waitFirstRound(); err != nil {
 		return err
 	}
-	// Only the first of a client's waiters watches the key, so that a release
-	// does not wake them all.
+	if acquired, err := a.confirm(); acquired || err != nil {
+		return err
+	}
+	if a.wait.left() <= 0 {
+		if err := a.readHolder(a.client.timeout); err != nil {
+			return err
+		}
+	}
 	leave, _ := a.client.lockTurns.await(a.scope, a.key, a.wait.left())
 	defer leave()
-	for {
-		if err := a.awaitRelease(); err != nil {
+	for left := a.wait.left(); left > 0; left = a.wait.left() {
+		// A round is shorter than the renewal interval, so the new key needs no
+		// renewal.
+		if err := a.waitRound(shorter(left, shorter(a.ttl/4, maxRound))); err != nil {
 			return err
 		}
-		if acquired, err := a.try(); acquired || err != nil {
+		if acquired, err := a.confirm(); acquired || err != nil {
 			return err
 		}
 	}
+	return newError(ErrLocked, "locked", "the lock %q is held by %s", a.key, a.holder)
 }
 
-// try creates the key, and renews it until it is fresh. The response to a retry
-// reports success even if the key has expired since.
-func (a *acquisition) try() (acquired bool, err error) {
-	c := a.client.newCall(a.scope.ctx)
+// try sets the fence if it creates the key, and otherwise clears it.
+func (a *acquisition) try(c call) (err error) {
 	a.cluster = c.cluster
-	if a.fence, err = a.create(c, false); err != nil {
-		if errors.Is(err, ErrConflict) {
-			return false, nil
-		}
-		return false, err
-	}
-	c.budget = newBudget(a.client.timeout)
-	for first := true; a.age() >= a.renewalInterval(); first = false {
-		if owned, err := a.renew(c, first); !owned {
-			return false, err
-		}
-	}
-	return true, nil
+	a.fence, err = a.create(c, false)
+	return err
 }
 
-// awaitRelease returns nil when the key is absent, or has another holder than
-// at first. It fails with [ErrLocked] when the wait is over.
-func (a *acquisition) awaitRelease() error {
-	var holder getResult
-	if _, err := a.client.newCall(a.scope.ctx).query(getQuery(a.key), false, &holder); err != nil {
-		return err
+// waitFirstRound only tries if the client has many first rounds.
+func (a *acquisition) waitFirstRound() error {
+	c := a.client.newCall(a.scope.ctx)
+	leave, mayWait := a.client.lockTurns.await(a.scope, "", 0)
+	defer leave()
+	if mayWait {
+		c.queue = nil
+		c.wait = shorter(a.wait.left(), shorter(c.budget.leftWithin(a.scope.ctx)/4, firstRound))
 	}
-	if holder.Found && holder.Expires == nil {
-		return newError(ErrRejected, "not_a_lock",
-			"the key %q never expires, so it is not a lock; choose another name", a.key)
-	}
-	if left := a.wait.left(); holder.Found && left > 0 {
-		if err := a.awaitChange(holder.Modified, left); err != nil {
-			return err
-		}
-	}
-	if a.wait.left() > 0 {
-		return nil
-	}
-	if holder.Found {
-		return newError(ErrLocked, "locked", "the lock %q is held by %s", a.key, holder.Value)
-	}
-	return newError(ErrLocked, "locked", "the lock %q had another holder", a.key)
+	c.wait = longer(c.wait, time.Millisecond)
+	return a.try(c)
 }
 
-// awaitChange returns nil when the key no longer has this version, or after the
-// timeout. A stream begins with the present state, so it misses no release.
-func (a *acquisition) awaitChange(modified uint64, timeout time.Duration) error {
-	ctx, cancel := context.WithCancel(a.scope.ctx)
-	defer cancel()
-	defer time.AfterFunc(timeout, cancel).Stop()
-
-	unchanged := false
-	each := func(event Event) error {
-		if event.Type != EventSynced {
-			unchanged = event.Type == EventPut && event.Modified == modified
-		} else if !unchanged {
-			return errChanged
-		}
+// waitRound sets the fence if the waiter's turn comes. An outage only ends the
+// round.
+func (a *acquisition) waitRound(wait time.Duration) error {
+	round := newBudget(wait)
+	a.undoTimeout = firstAttemptTimeout // A wait ends quickly, even in an outage.
+	c := a.client.newCall(a.scope.ctx)
+	c.queue, c.wait, c.attemptTimeout = nil, wait, wait+firstAttemptTimeout
+	c.budget = newBudget(c.attemptTimeout)
+	err := a.try(c)
+	if err == nil && a.fence != 0 {
 		return nil
 	}
-	err := a.client.newKeyStream(a.key, false, each, nil).run(ctx)
-	timedOut := errors.Is(err, context.Canceled) && a.scope.ctx.Err() != context.Canceled
-	if err == errChanged || timedOut {
+	if err == nil {
+		err = a.readHolder(firstAttemptTimeout)
+	}
+	a.scope.sleep(shorter(round.left(), roundPause))
+	if end := a.scope.err(); end != nil {
+		return end
+	}
+	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) || hasCode(err, "wrong_cluster") {
 		return nil
 	}
 	return err
+}
+
+// confirm reports whether the last try has acquired the lock. It renews an old
+// key, because a retry reports success even if the key has expired since.
+func (a *acquisition) confirm() (acquired bool, err error) {
+	c := a.client.newCall(a.scope.ctx)
+	c.cluster = a.cluster
+	for a.fence != 0 && a.age() >= a.renewalInterval() {
+		if owned, err := a.renew(c, true); !owned {
+			return false, err
+		}
+	}
+	return a.fence != 0, nil
+}
+
+// readHolder fails if the key is not a lock.
+func (a *acquisition) readHolder(timeout time.Duration) error {
+	c := a.client.newCall(a.scope.ctx)
+	c.budget = newBudget(timeout)
+	var holder getResult
+	if _, err := c.query(getQuery(a.key), false, &holder); err != nil || !holder.Found {
+		return err
+	}
+	if holder.Expires == nil {
+		return newError(ErrRejected, "not_a_lock",
+			"the key %q never expires, so it is not a lock; choose another name", a.key)
+	}
+	a.holder = string(holder.Value)
+	return nil
 }

@@ -83,27 +83,14 @@ func TestWaitForALockOutlastsTheTimeoutAndEndsWithItsContext(t *testing.T) {
 	put(t, direct, "l", "other", WithTTL(longTTL))
 	canceled, cancel := context.WithCancel(ctx)
 	defer cancel()
-	result := start(func() error { return db.Lock(canceled, "l", mustNotRun) })
-	r.awaitRequests("watch", 1)
+	result := start(func() error { return db.Lock(canceled, "l", mustNotRun, WithTTL(time.Second)) })
+	r.awaitRequests("absent", 2)
 	for i := 0; i < 4; i++ { // Together, these exceed the timeout.
 		suspend(defaultTimeout / 3)
-		tries := len(idempotencyKeys(r.requests("absent")))
-		await(t, "another try", func() bool {
-			put(t, direct, "l", "next", WithTTL(longTTL))
-			return len(idempotencyKeys(r.requests("absent"))) > tries
-		})
+		r.awaitRequests("absent", len(r.requests("absent"))+2)
 	}
 	cancel()
 	wantError(t, receive(t, result), "canceled", ErrRejected, context.Canceled)
-}
-
-// idempotencyKeys returns one element for each write, however often it was sent.
-func idempotencyKeys(requests []record) map[string]bool {
-	keys := make(map[string]bool)
-	for _, request := range requests {
-		keys[request.Headers["idempotency-key"]] = true
-	}
-	return keys
 }
 
 func TestRenewalsOutliveTheContext(t *testing.T) {
@@ -113,7 +100,7 @@ func TestRenewalsOutliveTheContext(t *testing.T) {
 	cancel()
 	equal(t, "context of the work", h.held.Err(), context.Canceled)
 	suspend(4 * time.Second)
-	r.awaitRequests("touch", 2)
+	r.awaitRequests("touch", 1)
 	wantError(t, direct.Lock(ctx, "l", mustNotRun, WithWait(0)), "locked", ErrLocked)
 	equal(t, "error", h.release(), context.Canceled)
 	equal(t, "key", get(t, db, "l"), absent)
@@ -128,7 +115,7 @@ func TestSuspensionLosesTheLockAtFourFifths(t *testing.T) {
 		h := holdLock(t, ctx, db, "l", WithTTL(longTTL))
 		r.fault(matching("touch"), holdRequest)
 		suspend(longTTL * 40 / 100)
-		r.awaitRequests("touch", 2)
+		r.awaitRequests("touch", 1)
 		suspend(longTTL * 30 / 100) // The time counts from the request, not from this late response.
 		r.do("clear")
 		await(t, "the renewal", func() bool { return h.held.(*hold).lease.age() < longTTL/2 })

@@ -162,7 +162,7 @@ func TestCallsAreQueuedButNotRenewalsReleasesStreamsOrStaleReads(t *testing.T) {
 		wait = startMany(t, maxCalls+20, func() error { return errorOf(db.Add(ctx, "crowd", 1)) })
 		r.awaitRequests("crowd", maxCalls)
 		suspend(31 * time.Second)
-		r.awaitRequests("touch", 2)
+		r.awaitRequests("touch", 1)
 		return nil
 	}, WithTTL(90*time.Second)))
 	equal(t, "lock", get(t, db, "l", WithStale()), absent)

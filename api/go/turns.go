@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// turns lets the calls of one client that compete for a key go one at a time,
-// so that they do not defeat each other. The zero value is ready to use.
+// turns limits the calls of one client that compete for a key at once.
 type turns struct {
+	width int // the number of calls that have a turn at each key
+
 	mu    sync.Mutex
 	lines map[string]*line
 }
@@ -43,7 +44,7 @@ func (t *turns) join(key string) *line {
 	}
 	l := t.lines[key]
 	if l == nil {
-		l = &line{turn: make(semaphore, 1)}
+		l = &line{turn: make(semaphore, t.width)}
 		t.lines[key] = l
 	}
 	l.calls++

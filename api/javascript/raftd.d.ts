@@ -80,7 +80,7 @@ export class Client {
 
   /**
    * Runs `block` while holding a lock, and returns its result. If the lock was lost meanwhile, throws `LockLost` after the block
-   * has ended, unless the block throws. The lock is that of `raftctl lock`. It is neither reentrant nor fair.
+   * has ended, unless the block throws. The lock is that of `raftctl lock`. It is fair, and not reentrant.
    */
   lock<T>(name: string, block: (lock: Lock) => T | Promise<T>, options?: LockOptions): Promise<T>;
 

@@ -36,10 +36,13 @@
 struct lease {
     char *key;       /* Owned. The lock's name, as JSON. */
     char *holder;    /* Owned. The value that identifies this process, as JSON. */
-    char *query;     /* Owned. The query that gets the key. */
     uint32_t ttl_ms; /* The TTL that each renewal sets. */
     uint64_t token;  /* The fencing token. Set by lease_acquire. */
     char *other;     /* Owned. The value of the other holder at the last check; NULL if there was none. */
+
+    char creation_id[CLOCK_ID_SIZE]; /* The idempotency key of the last creation. */
+    bool is_unsettled;               /* A creation with that key may still arrive. */
+    uint64_t sent_ms;                /* When that key was first sent, or the renewal that has confirmed it. */
 };
 
 enum lease_result {
@@ -77,13 +80,11 @@ static void lease_create(struct lease *lease, const char *name, uint32_t ttl_ms)
     json_write_object_end(&holder);
     *lease = (struct lease){
         .key = json_writer_take(&key, &ignored), .holder = json_writer_take(&holder, &ignored), .ttl_ms = ttl_ms};
-    lease->query = format_text("{\"op\":\"get\",\"key\":%s}", lease->key);
 }
 
 static void lease_discard(struct lease *lease) {
     free(lease->key);
     free(lease->holder);
-    free(lease->query);
     free(lease->other);
 }
 
@@ -127,7 +128,7 @@ static enum lease_result propose_txn(struct raftclient *client, char *command, u
     return json_member_true(result, "succeeded") ? LEASE_HELD : LEASE_TAKEN;
 }
 
-/* Queries the holder of the lock. Sets `token` if this process holds it, and `other` if it does not. */
+/* Queries the holder of the lock. Sets `other`. Never returns LEASE_HELD. */
 static enum lease_result query_holder(struct lease *lease, struct raftclient *client) {
     char *query = format_text("{\"op\":\"get\",\"key\":%s,\"meta\":true}", lease->key);
     const struct raftclient_answer *response = raftclient_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, 0);
@@ -137,47 +138,33 @@ static enum lease_result query_holder(struct lease *lease, struct raftclient *cl
     }
     struct json_span result = {response->result, response->result_size}, value = {0}, ignored;
     bool found = json_member(result, "value", &value);
-    if (found && json_equal(value, json_span_of(lease->holder))) {
-        return json_member_uint64(result, "modified", UINT64_MAX, &lease->token) ? LEASE_HELD : LEASE_TAKEN;
-    }
     free(lease->other);
     lease->other = found ? memory_text(value.data, value.size) : NULL;
     return found && !json_member(result, "expires_ms", &ignored) ? LEASE_NO_LOCK : LEASE_TAKEN;
 }
 
-/* Acquires the lock if it is free, or detects that this process already holds it. With LEASE_HELD, sets `token`. The caller
- * must then still renew the lock: a retry only repeats the first attempt's response, so most of the TTL may have passed. */
-static enum lease_result lease_acquire(struct lease *lease, struct raftclient *client) {
-    char id[CLOCK_ID_SIZE];
-    char *command = format_text("{\"op\":\"set\",\"key\":%s,\"value\":%s,\"ttl_ms\":%" PRIu32 ",\"if\":{\"absent\":true}}",
-                                lease->key, lease->holder, lease->ttl_ms);
-    const struct raftclient_answer *response =
-        raftclient_propose_keyed(client, clock_random_id(id), command, strlen(command));
+/* Creates the key if it is absent, or when this process's turn comes within `wait_ms`. With LEASE_HELD, sets `token`, and
+ * the key lasts for `ttl_ms` from `sent_ms`. Repeats an unsettled creation with its idempotency key, so that at most one
+ * can still arrive. */
+static enum lease_result lease_acquire(struct lease *lease, struct raftclient *client, uint32_t wait_ms,
+                                       uint32_t attempt_ms) {
+    if (!lease->is_unsettled) {
+        clock_random_id(lease->creation_id);
+        lease->sent_ms = lease_now_ms();
+    }
+    char *command = format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"absent\":true}],"
+                                "\"then\":[{\"op\":\"set\",\"key\":%s,\"value\":%s,\"ttl_ms\":%" PRIu32 "}]}",
+                                lease->key, lease->key, lease->holder, lease->ttl_ms);
+    const struct raftclient_answer *response = propose_waiting(client, lease->creation_id, command, wait_ms, attempt_ms);
     free(command);
-    /* If the outcome is unknown, this process may hold the lock already, or get it later. */
-    bool may_be_held = response->outcome == RAFTCLIENT_DONE || response->outcome == RAFTCLIENT_UNKNOWN;
-    return may_be_held ? query_holder(lease, client) : LEASE_FAILED;
-}
-
-/* Returns true if the lock is free now, or if the query fails. */
-static bool lease_is_free(const struct lease *lease, struct raftclient *client) {
-    const struct raftclient_answer *response =
-        raftclient_query(client, lease->query, strlen(lease->query), RAFTCLIENT_LINEARIZABLE, 0);
-    return response->outcome != RAFTCLIENT_DONE ||
-           !json_member_true((struct json_span){response->result, response->result_size}, "found");
-}
-
-static bool on_change(void *context, const struct raftclient_change *change) {
-    bool *is_free = context;
-    *is_free = !json_member_true((struct json_span){change->result, change->result_size}, "found");
-    return !*is_free;
-}
-
-/* Blocks until the lock is free, raftclient_stop is called, or the watch fails. Returns true if the lock was seen free. */
-static bool lease_await(const struct lease *lease, struct raftclient *client) {
-    bool is_free = false;
-    raftclient_watch_query(client, lease->query, strlen(lease->query), RAFTCLIENT_LINEARIZABLE, on_change, &is_free);
-    return is_free;
+    if (response->outcome != RAFTCLIENT_DONE) {
+        lease->is_unsettled |= response->outcome == RAFTCLIENT_UNKNOWN;
+        return strcmp(response->code, "condition_failed") == 0 ? LEASE_TAKEN : LEASE_FAILED;
+    }
+    lease->is_unsettled = false;
+    lease->token = response->index;
+    const struct json_span result = {response->result, response->result_size};
+    return !response->result_omitted && json_member_true(result, "succeeded") ? LEASE_HELD : LEASE_TAKEN;
 }
 
 /* Renews the lock. With LEASE_HELD, it is held for `ttl_ms` from the start of the call. */
@@ -189,12 +176,18 @@ static enum lease_result lease_renew(const struct lease *lease, struct raftclien
 }
 
 /* Releases the lock, unless another client holds it by now. Needs no token, so it also works after an interrupted
- * lease_acquire. Returns LEASE_HELD if the lock was still held, and is now released. */
-static enum lease_result lease_release(const struct lease *lease, struct raftclient *client) {
+ * lease_acquire. */
+static void lease_release(const struct lease *lease, struct raftclient *client) {
     char *command =
         format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"equals\":%s}],\"then\":[{\"op\":\"delete\",\"key\":%s}]}",
                     lease->key, lease->holder, lease->key);
-    return propose_txn(client, command, foreground_attempt_ms(lease));
+    /* The deletion may overtake the creation. With the same idempotency key, the cluster rejects the later of the two. */
+    if (lease->is_unsettled &&
+        raftclient_propose_keyed(client, lease->creation_id, command, strlen(command))->outcome == RAFTCLIENT_DONE) {
+        free(command);
+        return;
+    }
+    propose_txn(client, command, foreground_attempt_ms(lease));
 }
 
 /* -- Holding the lock -- */
@@ -320,62 +313,71 @@ static int lock_holder_run(struct ctl *ctl, const struct lease *lease, uint64_t 
 
 enum { TTL_MS = 10000, TTL_MIN_MS = 1000, RELEASE_TIMEOUT_MS = 1000 };
 
+/* A waiter keeps its place at the leader from one round to the next. A round ends before the first renewal is due. */
+constexpr uint32_t FIRST_ROUND_MS = 250;  /* It fits into an ordinary attempt. */
+constexpr uint32_t ROUND_MAX_MS = 2500;   /* A frozen node is noticed after a round. */
+constexpr uint32_t ROUND_SLACK_MS = 2000; /* The time for the response after a round, and for a check of the key. */
+constexpr uint32_t ROUND_PAUSE_MS = 50;   /* It follows a round that has ended early. */
+
 struct lock {
     struct ctl *ctl;
     struct lease lease;
-    uint64_t begun_ms; /* When the first attempt to acquire the lock began. */
-    uint64_t until_ms; /* When the lock expires unless it is renewed. */
+    uint64_t end_ms; /* When the wait for the lock is over. */
 };
 
-/* -- Waiting for the lock -- */
-
-/* Returns the timeout for the next call, or 0 if no time is left. Without --timeout, raftctl waits forever for the lock,
- * but each call to the cluster still has the default timeout. */
-static uint32_t time_left_ms(const struct lock *lock) {
-    uint64_t timeout_ms = lock->ctl->options->timeout_ms, elapsed_ms = lease_now_ms() - lock->begun_ms;
-    return timeout_ms == 0 ? RAFTCLIENT_TIMEOUT_MS : elapsed_ms < timeout_ms ? (uint32_t)(timeout_ms - elapsed_ms) : 0;
-}
-
-struct timer {
-    struct raftclient *client;
-    int left_ms; /* -1 for no limit. */
-    int stop_pipe[2];
-};
-
-/* Runs in a thread, and stops the client at the deadline, because a watch has no timeout of its own. */
-static void *stop_at_deadline(void *context) {
-    const struct timer *timer = context;
-    struct pollfd stop_pipe = {.fd = timer->stop_pipe[0]};
-    if (poll(&stop_pipe, 1, timer->left_ms) == 0) {
-        raftclient_stop(timer->client);
+/* Waits for one round. An outage only ends the round. */
+static enum lease_result wait_round(struct lock *lock, uint32_t wait_ms) {
+    struct raftclient *client = lock->ctl->client;
+    const uint64_t end_ms = lease_now_ms() + wait_ms;
+    raftclient_set_timeout(client, wait_ms + ROUND_SLACK_MS);
+    enum lease_result outcome = lease_acquire(&lock->lease, client, wait_ms, wait_ms + ROUND_SLACK_MS);
+    if (outcome == LEASE_TAKEN) {
+        raftclient_set_timeout(client, ROUND_SLACK_MS);
+        outcome = query_holder(&lock->lease, client);
     }
-    return NULL;
-}
-
-/* Watches the lock until it is free or the timeout expires. Returns true if it was seen free. If the watch fails, returns
- * false, and the caller must poll. */
-static bool wait_until_free(const struct lock *lock) {
-    struct timer timer = {.client = ctl_client(lock->ctl),
-                          .left_ms = lock->ctl->options->timeout_ms != 0 ? (int)time_left_ms(lock) : -1};
-    pthread_t thread;
-    bool is_free = false;
-    if (timer.client != NULL && pipe2(timer.stop_pipe, O_CLOEXEC) == 0) {
-        const bool has_timer = pthread_create(&thread, NULL, stop_at_deadline, &timer) == 0;
-        is_free = has_timer && lease_await(&lock->lease, timer.client);
-        close(timer.stop_pipe[1]);
-        if (has_timer) {
-            pthread_join(thread, NULL);
-        }
-        close(timer.stop_pipe[0]);
+    if (outcome == LEASE_FAILED &&
+        (client->answer.outcome != RAFTCLIENT_REJECTED || strcmp(client->answer.code, "wrong_cluster") == 0)) {
+        outcome = LEASE_TAKEN;
     }
-    raftclient_destroy(timer.client);
-    return is_free;
+    if (outcome == LEASE_TAKEN && lease_now_ms() + ROUND_PAUSE_MS < end_ms) {
+        poll(nullptr, 0, ROUND_PAUSE_MS);
+    }
+    return outcome;
 }
 
-/* -- Acquiring the lock -- */
+/* Renews a key that may be old: a retry reports success even if the key has expired since. */
+static enum lease_result confirm_lock(struct lock *lock, enum lease_result outcome) {
+    struct lease *lease = &lock->lease;
+    const uint64_t now_ms = lease_now_ms();
+    if (outcome != LEASE_HELD || now_ms - lease->sent_ms < lease->ttl_ms / 3) {
+        return outcome;
+    }
+    lease->sent_ms = now_ms;
+    raftclient_set_timeout(lock->ctl->client, lock->ctl->options->timeout_ms);
+    return lease_renew(lease, lock->ctl->client, foreground_attempt_ms(lease));
+}
 
-/* Releases the lock after a signal, because the interrupted attempt may have acquired it, or may still do so. */
-static void release_interrupted(const struct lock *lock) {
+/* Waits in rounds, until the wait is over or a signal arrives. Only the first round fails in an outage. */
+static enum lease_result compete_for_lock(struct lock *lock) {
+    struct lease *lease = &lock->lease;
+    const uint32_t first_ms = lock->ctl->options->once ? 0 : MIN(lock->ctl->client->timeout_ms / 4, FIRST_ROUND_MS);
+    enum lease_result outcome = confirm_lock(lock, lease_acquire(lease, lock->ctl->client, MAX(first_ms, 1), 0));
+    if (outcome == LEASE_TAKEN) {
+        outcome = query_holder(lease, lock->ctl->client);
+    }
+    if (outcome == LEASE_TAKEN && !lock->ctl->options->once && isatty(STDERR_FILENO)) {
+        fprintf(stderr, "raftctl: waiting for the lock %s, held by %.300s\n", lease->key,
+                lease->other != NULL ? lease->other : "another client");
+    }
+    const uint32_t round_ms = MIN(lease->ttl_ms / 4, ROUND_MAX_MS);
+    for (uint64_t now_ms; outcome == LEASE_TAKEN && !interrupt_is_pending() && (now_ms = lease_now_ms()) < lock->end_ms;) {
+        outcome = confirm_lock(lock, wait_round(lock, (uint32_t)MIN(lock->end_ms - now_ms, round_ms)));
+    }
+    return outcome;
+}
+
+/* Releases the lock after a signal or a failure, because an attempt may have acquired it, or may still do so. */
+static void undo_acquisition(const struct lock *lock) {
     struct raftclient *client = ctl_client(lock->ctl);
     if (client != NULL) {
         raftclient_set_timeout(client, RELEASE_TIMEOUT_MS);
@@ -384,51 +386,19 @@ static void release_interrupted(const struct lock *lock) {
     raftclient_destroy(client);
 }
 
-/* Acquires the lock and renews it at once. Only a renewal proves that the lock is held, and until when. */
-static enum lease_result try_acquire(struct lock *lock) {
-    interrupt_hold(lock->ctl->client);
-    enum lease_result outcome = lease_acquire(&lock->lease, lock->ctl->client);
-    if (outcome == LEASE_HELD) {
-        uint64_t now_ms = lease_now_ms();
-        outcome = lease_renew(&lock->lease, lock->ctl->client, foreground_attempt_ms(&lock->lease));
-        lock->until_ms = now_ms + lock->lease.ttl_ms;
-    }
-    ctl_keep_nodes(lock->ctl);
-    if (interrupt_is_pending()) {
-        release_interrupted(lock);
-    }
-    interrupt_release();
-    return outcome;
-}
-
-static int report_lock_busy(const struct lock *lock) {
-    return ctl_error(CTL_UNAVAILABLE, "another holder has the lock %s: %.300s", lock->lease.key,
-                     lock->lease.other != NULL ? lock->lease.other : "it has just changed hands");
-}
-
 /* Returns CTL_DONE once the lock is held. With any other exit code, the command must not run. */
 static int acquire_lock(struct lock *lock) {
     struct raftclient *client = lock->ctl->client;
-    enum lease_result outcome;
-    for (bool is_first = true; (outcome = try_acquire(lock)) == LEASE_TAKEN; is_first = false) {
-        if (lock->ctl->options->once) {
-            return report_lock_busy(lock);
-        }
-        if (is_first && isatty(STDERR_FILENO)) {
-            fprintf(stderr, "raftctl: waiting for the lock %s, held by %.300s\n", lock->lease.key,
-                    lock->lease.other != NULL ? lock->lease.other : "another client");
-        }
-        for (bool is_free = false; !is_free;) {
-            is_free = wait_until_free(lock);
-            if (time_left_ms(lock) == 0) {
-                return report_lock_busy(lock);
-            }
-            raftclient_set_timeout(client, time_left_ms(lock));
-            if (!is_free) { /* The watch has failed. */
-                poll(NULL, 0, LOCK_HOLDER_POLL_MS);
-                is_free = lease_is_free(&lock->lease, client);
-            }
-        }
+    interrupt_hold(client);
+    const enum lease_result outcome = compete_for_lock(lock);
+    ctl_keep_nodes(lock->ctl);
+    if (interrupt_is_pending() || lock->lease.is_unsettled) {
+        undo_acquisition(lock);
+    }
+    interrupt_release();
+    if (outcome == LEASE_TAKEN) {
+        return ctl_error(CTL_UNAVAILABLE, "another holder has the lock %s: %.300s", lock->lease.key,
+                         lock->lease.other != NULL ? lock->lease.other : "it has just changed hands");
     }
     if (outcome == LEASE_NO_LOCK) {
         return ctl_error(CTL_UNAVAILABLE,
@@ -436,7 +406,8 @@ static int acquire_lock(struct lock *lock) {
                          lock->lease.key, lock->lease.other);
     }
     int code = outcome == LEASE_HELD ? CTL_DONE : ctl_judge(&client->answer);
-    if (code == CTL_FAILED && strcmp(client->answer.code, "invalid_command") == 0) {
+    if (code == CTL_FAILED &&
+        (strcmp(client->answer.code, "bad_request") == 0 || strcmp(client->answer.code, "invalid_command") == 0)) {
         fprintf(stderr, "raftctl: a lock needs the state machine hashmap\n");
     }
     return code == CTL_UNKNOWN ? CTL_UNAVAILABLE : code;
@@ -444,7 +415,8 @@ static int acquire_lock(struct lock *lock) {
 
 int lock_run(struct ctl *ctl) {
     const struct options *options = ctl->options;
-    struct lock lock = {.ctl = ctl, .begun_ms = lease_now_ms()};
+    const bool waits_forever = options->timeout_ms == 0 && !options->once;
+    struct lock lock = {.ctl = ctl, .end_ms = waits_forever ? UINT64_MAX : lease_now_ms() + options->timeout_ms};
     uint32_t ttl_ms = options->ttl_ms != 0 ? options->ttl_ms : TTL_MS;
     if (options->argument_count != 1 || options->program == NULL || options->program[0] == NULL) {
         return ctl_wrong("lock takes a name, then -- and the command to run: raftctl lock NAME -- COMMAND");
@@ -457,7 +429,7 @@ int lock_run(struct ctl *ctl) {
     if (code == CTL_DONE) {
         raftclient_destroy(ctl->client); /* The command inherits no connection. */
         ctl->client = NULL;
-        code = lock_holder_run(ctl, &lock.lease, lock.until_ms);
+        code = lock_holder_run(ctl, &lock.lease, lock.lease.sent_ms + ttl_ms);
     }
     lease_discard(&lock.lease);
     return code;

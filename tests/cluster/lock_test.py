@@ -1,6 +1,7 @@
 """Locks on real nodes: raftctl lock, and key expiry under faults."""
 
 import os
+import re
 import select
 import signal
 import subprocess
@@ -49,6 +50,9 @@ class LockCase(ClusterTest):
         """Waits until the command has created that file."""
         wait_for(lambda: os.path.exists(os.path.join(self.work_dir, name)), "the command runs")
 
+    def count_waiters(self, node):
+        return int(re.search(r"^raftd_waiting_writes (\d+)", node.ask("GET", "/metrics").body.decode(), re.MULTILINE)[1])
+
     def lock_entry(self, name="job"):
         return self.nodes.nodes[0].query({"op": "get", "key": name, "meta": True}).json()["result"]
 
@@ -92,23 +96,30 @@ class LockTest(LockCase):
         self.nodes.nodes[0].propose({"op": "set", "key": "job", "value": "worker-1", "ttl_ms": 500})  # A lock as in docs/recipes.md.
         self.assert_exits(self.start_lock("--", "true"), DONE)
 
-    def test_a_waiter_is_notified_and_does_not_poll(self):
-        self.start_cluster(count=1)
-        node = self.nodes.nodes[0]
-
-        def metric_values(name):
-            return [line.split()[-1] for line in node.ask("GET", "/metrics").body.decode().splitlines() if line.startswith(name)]
-        holder = self.start_lock("--ttl", "60s", "--", "sh", "-c", "touch started; until [ -e enough ]; do sleep 0.05; done")
+    def test_waiters_run_in_order_of_arrival_with_two_entries_each(self):
+        node = self.start_cluster(count=1).nodes[0]
+        holder = self.start_lock("--ttl", "10m", "--", "sh", "-c", "echo $RAFTCTL_LOCK_TOKEN; touch started; cat", stdin=subprocess.PIPE)
         self.wait_running()
-        waiter = self.start_lock("--", "true")
-        wait_for(lambda: metric_values("raftd_query_watches ") == ["1"], "it watches")
-        before = metric_values("raftd_queries_total")
-        time.sleep(2)
-        self.assertEqual(metric_values("raftd_queries_total"), before)
-        with open(os.path.join(self.work_dir, "enough"), "w", encoding="ascii"):
-            pass
-        self.assert_exits(holder, DONE)
-        self.assert_exits(waiter, DONE)
+        waiters = []
+        for count in range(1, 5):
+            waiters.append(self.start_lock("--ttl", "10m", "--", "sh", "-c", "echo $RAFTCTL_LOCK_TOKEN"))
+            wait_for(lambda count=count: self.count_waiters(node) == count, "it waits")
+        tokens = [int(self.assert_exits(process, DONE)[0]) for process in [holder, *waiters]]
+        self.assertEqual(tokens, list(range(tokens[0], tokens[0] + 10, 2)))
+
+    def test_a_wait_outlasts_an_outage_and_ends_with_a_signal(self):
+        node = self.start_cluster(count=1).nodes[0]
+        node.propose({"op": "set", "key": "job", "value": "worker-1", "ttl_ms": 3600000})
+        interrupted, patient = (self.start_lock("--", "touch", name) for name in ("never", "started"))
+        wait_for(lambda: self.count_waiters(node) == 2, "both wait")
+        node.kill()
+        interrupted.terminate()
+        self.assert_exits(interrupted, -signal.SIGTERM)
+        node.start()
+        node.wait_ready()
+        node.propose({"op": "delete", "key": "job"})
+        self.assert_exits(patient, DONE)
+        self.assertEqual([name for name in ("never", "started") if os.path.exists(os.path.join(self.work_dir, name))], ["started"])
 
     def test_the_command_ends_when_the_lock_is_lost(self):
         self.start_cluster()

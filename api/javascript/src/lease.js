@@ -1,9 +1,9 @@
 // A key that expires unless its owner renews it: the common part of locks and registrations.
 import { checkDuration } from "./arguments.js";
 import { makeSet } from "./commands.js";
-import { UnknownOutcome } from "./errors.js";
+import { Rejected, UnknownOutcome } from "./errors.js";
 import { makeRandomId, startStopwatch } from "./platform.js";
-import { FIRST_ATTEMPT_MS, Retry } from "./retry.js";
+import { Retry } from "./retry.js";
 import { requireResult } from "./transport.js";
 
 /** @typedef {import("./transport.js").Options} Options */
@@ -22,9 +22,11 @@ export class Lease {
   #mayOwnKey = false;
   /** @type {string | undefined} The idempotency key of a creation that may still arrive. */
   #unsettled;
+  /** Returns the time since the idempotency key of the last creation was first sent. */
+  #creationAgeMs = () => Infinity;
   /** @type {Promise<boolean> | undefined} */
   #released;
-  /** Returns the time since the last successful renewal was sent. */
+  /** Returns the time since the successful creation or the last successful renewal was sent. */
   ageMs = () => Infinity;
   /** @type {Retry | undefined} The attempts of a renewal that has not succeeded. */
   renewal;
@@ -39,41 +41,46 @@ export class Lease {
     this.#value = value;
     this.ttlMs = checkDuration("ttlMs", ttlMs, TTL_MIN_MS);
     this.timeoutMs = timeoutMs;
+    /** The timeout of the deletion after an unsettled creation. */
+    this.undoTimeoutMs = timeoutMs;
   }
 
   /**
-   * Returns the key's `modified`, or undefined if it exists already.
+   * Returns the key's `modified`, or undefined if it exists, and still does after the wait at the leader.
+   * Repeats an unsettled creation with its idempotency key, so that at most one can still arrive.
    * @param {Options & {overwrite?: boolean}} options
    */
   async create({ overwrite, ...options }) {
     const set = makeSet(this.#key, this.#value, this.ttlMs);
     const command = overwrite ? set : { op: "txn", if: [{ key: this.#key, absent: true }], then: [set] };
     const earlier = this.#unsettled;
-    this.#unsettled = makeRandomId();
+    if (!earlier) this.#creationAgeMs = startStopwatch();
+    this.#unsettled = earlier ?? makeRandomId();
     let success;
     try {
       success = await this.#transport.write(command, { ...options, timeoutMs: this.timeoutMs, idempotencyKey: this.#unsettled });
     } catch (error) {
       if (!(error instanceof UnknownOutcome)) this.#unsettled = earlier;
+      const last = error instanceof UnknownOutcome ? error.cause : error;
+      if (last instanceof Rejected && last.code === "condition_failed") return undefined;
       throw error;
     }
     const isCreated = overwrite || requireResult(success).succeeded;
     this.#mayOwnKey ||= isCreated;
+    if (isCreated) this.ageMs = this.#creationAgeMs;
     this.#unsettled = undefined;
     return isCreated ? success.index : undefined;
   }
 
   /**
    * Returns whether the key still had the value, and any given version. Sends no idempotency key: each attempt must restart the TTL.
-   * The caller waits for the first renewal of a lock. With a long TTL, that has the attempts of any other call, because a frozen
-   * node would use up its timeout.
-   * @param {Options & {isFirst?: boolean}} options @param {number} [modified] @returns {Promise<boolean>}
+   * In the foreground, it has the attempts of any other call, because a frozen node could use up the caller's timeout.
+   * @param {Options & {isForeground?: boolean}} options @param {number} [modified] @returns {Promise<boolean>}
    */
-  async renew({ isFirst, timeoutMs = this.timeoutMs, signal }, modified) {
+  async renew({ isForeground, timeoutMs = this.timeoutMs, signal }, modified) {
     const key = this.#key;
     const command = { op: "txn", if: [{ key, equals: this.#value, modified }], then: [{ op: "touch", key, ttl_ms: this.ttlMs }] };
-    const attemptMs = isFirst && this.ttlMs * ATTEMPT > FIRST_ATTEMPT_MS ? undefined : this.ttlMs * ATTEMPT;
-    this.renewal = new Retry(this.#transport.nodes, timeoutMs, attemptMs);
+    this.renewal = new Retry(this.#transport.nodes, timeoutMs, isForeground ? undefined : this.ttlMs * ATTEMPT);
     const { result, ageMs } = await this.#transport.post("/v1/propose", command, { signal, role: "renewal", retry: this.renewal });
     this.renewal = undefined;
     if (result.succeeded) this.ageMs = ageMs;
@@ -91,8 +98,7 @@ export class Lease {
     const key = this.#key;
     const command = { op: "txn", if: [{ key, equals: this.#value }], then: [{ op: "delete", key, quiet: true }] };
     const elapsedMs = startStopwatch();
-    // The call's timeout covers only the acquisition, and the cleanup if that fails.
-    const limitMs = Math.min(this.#unsettled ? this.timeoutMs : this.#transport.timeoutMs, this.ttlMs);
+    const limitMs = Math.min(this.#unsettled ? this.undoTimeoutMs : this.#transport.timeoutMs, this.ttlMs);
     /** @param {string} [idempotencyKey] */
     const send = async (idempotencyKey) => {
       const timeoutMs = Math.max(1, limitMs - elapsedMs());

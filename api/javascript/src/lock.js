@@ -3,12 +3,18 @@
 // The holder counts the TTL from before it sent a renewal, and the cluster from when it applied it. So the holder signals a loss
 // before another client can acquire the lock. If the holder is paused past that time, only the fencing token protects the data.
 import { checkDuration } from "./arguments.js";
-import { Conflict, LockLost, Rejected, Unavailable } from "./errors.js";
+import { reserveStream } from "./capacity.js";
+import { Conflict, LockLost, Rejected, Unavailable, UnknownOutcome } from "./errors.js";
 import { Lease, RENEW_AFTER } from "./lease.js";
-import { loadNodeModule, makeRandomId, startStopwatch } from "./platform.js";
+import { IS_BROWSER, loadNodeModule, makeRandomId, startStopwatch } from "./platform.js";
+import { FIRST_ATTEMPT_MS, Retry } from "./retry.js";
 import { Scope, sleep } from "./scope.js";
-import { Stream } from "./stream.js";
-import { makeKeyTopic } from "./topics.js";
+
+// A waiter keeps its place at the leader from one round to the next. A round is shorter than RENEW_AFTER, so the new key needs no renewal.
+const ROUND = 1 / 4; // A fraction of the TTL.
+const ROUND_MAX_MS = 2500; // A frozen node is noticed after a round.
+const FIRST_ROUND_MS = 250; // It fits into the grace of an ordinary attempt.
+const ROUND_PAUSE_MS = 50; // It follows a round that has ended early.
 
 const CLOCK_POLL_MS = 250; // Timers stand still while the machine is suspended.
 const LOST_AFTER = 4 / 5; // A fraction of the TTL.
@@ -84,67 +90,80 @@ export class Lock {
     return Object.defineProperties(signal, { aborted: { get: isAborted }, throwIfAborted: { value: throwIfAborted } });
   }
 
-  /** Returns the fencing token. Only the first of a client's waiters watches the key, so that a release does not wake them all. */
+  /** Returns the fencing token. Waits in rounds. Only the first fails in an outage, and none keeps other calls waiting. */
   async #acquire() {
     const waitedMs = startStopwatch();
-    const options = { timeoutMs: this.#lease.timeoutMs, signal: this.#wanted.signal };
-    const ticket = { name: `lock\0${this.#key}` };
-    try {
-      for (;;) {
-        const fence = await this.#tryAcquire(options);
-        if (fence !== undefined) return fence;
+    const getLeftMs = () => this.#waitMs - waitedMs();
+    const { signal } = this.#wanted;
+    let fence = await this.#confirm(await this.#waitFirstRound());
+    if (fence !== undefined) return fence;
+    if (getLeftMs() <= 0) await this.#checkKey(this.#lease.timeoutMs);
 
-        const leftMs = this.#waitMs - waitedMs();
-        if (leftMs > 0 && !(await this.#transport.contenders.wait(ticket, leftMs, options.signal))) throw this.#makeConflict();
-        const { result: other } = await this.#transport.read({ op: "get", key: this.#key, meta: true }, options);
-        if (other.found && other.expires_ms === undefined) {
-          throw new Rejected("not_a_lock", `the key "${this.#key}" exists and does not expire`);
-        }
-        await this.#waitForChange(other.modified, this.#waitMs - waitedMs());
+    const ticket = { name: this.#key };
+    try {
+      while ((await this.#transport.waiters.wait(ticket, getLeftMs(), signal)) && getLeftMs() > 0) {
+        fence = await this.#confirm(await this.#waitRound(Math.min(getLeftMs(), this.#lease.ttlMs * ROUND, ROUND_MAX_MS)));
+        if (fence !== undefined) return fence;
       }
     } finally {
-      this.#transport.contenders.leave(ticket);
+      this.#transport.waiters.leave(ticket);
+    }
+    throw new Conflict("locked", `the lock "${this.#key}" has another holder`);
+  }
+
+  /** If the client has many first rounds, or a browser's few connections, this one only tries. */
+  async #waitFirstRound() {
+    const { signal } = this.#wanted;
+    const ticket = { name: "" };
+    try {
+      if (IS_BROWSER || !(await this.#transport.waiters.wait(ticket, 0, signal))) return await this.#lease.create({ signal, conditionWaitMs: 0 });
+      return await this.#lease.create({ signal, role: "wait", conditionWaitMs: Math.min(this.#waitMs, this.#lease.timeoutMs / 4, FIRST_ROUND_MS) });
+    } finally {
+      this.#transport.waiters.leave(ticket);
     }
   }
 
   /**
-   * Creates the key, and renews it until it is fresh. The response to a retry reports success even if it has expired since.
-   * @param {{timeoutMs: number, signal: AbortSignal}} options
+   * Returns the fencing token if the waiter's turn has come. An outage only ends the round.
+   * @param {number} waitMs
    */
-  async #tryAcquire(options) {
-    const fence = await this.#lease.create(options);
-    if (fence === undefined) return undefined;
+  async #waitRound(waitMs) {
     const elapsedMs = startStopwatch();
-    for (let isFirst = true; this.#lease.ageMs() >= this.#lease.ttlMs * RENEW_AFTER; isFirst = false) {
-      const timeoutMs = options.timeoutMs - elapsedMs();
+    const round = new Scope(this.#wanted.signal);
+    const retry = new Retry(this.#transport.nodes, waitMs + FIRST_ATTEMPT_MS, waitMs + FIRST_ATTEMPT_MS);
+    this.#lease.undoTimeoutMs = FIRST_ATTEMPT_MS; // A wait ends quickly, even in an outage.
+    try {
+      reserveStream(round.signal);
+      const fence = await this.#lease.create({ signal: round.signal, role: "wait", retry, conditionWaitMs: waitMs });
+      if (fence !== undefined) return fence;
+      await this.#checkKey(FIRST_ATTEMPT_MS);
+    } catch (error) {
+      if (!(error instanceof Unavailable || error instanceof UnknownOutcome)) throw error;
+    } finally {
+      round.abort("the round is over");
+    }
+    await sleep(Math.min(waitMs - elapsedMs(), ROUND_PAUSE_MS), this.#wanted.signal);
+    return undefined;
+  }
+
+  /**
+   * Returns the fencing token if a creation has acquired the lock. Renews an old key: a retry reports success even if it has expired since.
+   * @param {number | undefined} fence
+   */
+  async #confirm(fence) {
+    const elapsedMs = startStopwatch();
+    while (fence !== undefined && this.#lease.ageMs() >= this.#lease.ttlMs * RENEW_AFTER) {
+      const timeoutMs = this.#lease.timeoutMs - elapsedMs();
       if (timeoutMs <= 0) throw new Unavailable("timeout", "the call has timed out");
-      if (!(await this.#lease.renew({ ...options, timeoutMs, isFirst }, fence))) return undefined;
+      if (!(await this.#lease.renew({ signal: this.#wanted.signal, timeoutMs, isForeground: true }, fence))) return undefined;
     }
     return fence;
   }
 
-  #makeConflict() {
-    return new Conflict("locked", `the lock "${this.#key}" has another holder`);
-  }
-
-  /**
-   * Waits until the key is absent or has another version. A stream begins with the present state, so it misses no release.
-   * @param {number | undefined} modified @param {number} leftMs
-   */
-  async #waitForChange(modified, leftMs) {
-    const conflict = this.#makeConflict();
-    if (leftMs <= 0) throw conflict;
-    const wait = new Scope(this.#wanted.signal);
-    wait.abortAfter(leftMs, conflict);
-    try {
-      let isUnchanged = false;
-      for await (const event of new Stream(this.#transport, makeKeyTopic({ key: this.#key }), { timeoutMs: Infinity, signal: wait.signal })) {
-        if (event.type !== "synced") isUnchanged = event.type === "put" && event.modified === modified;
-        else if (!isUnchanged) return;
-      }
-    } finally {
-      wait.abort();
-    }
+  /** @param {number} timeoutMs */
+  async #checkKey(timeoutMs) {
+    const { result } = await this.#transport.read({ op: "get", key: this.#key, meta: true }, { timeoutMs, signal: this.#wanted.signal });
+    if (result.found && result.expires_ms === undefined) throw new Rejected("not_a_lock", `the key "${this.#key}" exists and does not expire`);
   }
 
   /** @param {number} fence */

@@ -63,7 +63,7 @@ export class Transport {
   #window = makeWindow();
   #overflow = new Queues(() => OVERFLOW_MAX);
   #reconnects = new Queues(() => RECONNECTS_MAX);
-  /** Locks and updates that have met a conflict, by their keys. */
+  /** Updates that have met a conflict, by their keys. */
   contenders = new Queues(() => 1);
   /** The waiters of each lock, which have a connection each. */
   waiters = new Queues(getWaiterLimit);
@@ -116,7 +116,8 @@ export class Transport {
 
   /** @param {string} path @param {unknown} message @param {Options} options */
   async post(path, message, options) {
-    const parameters = options.conditionWaitMs === undefined ? undefined : { wait: `${options.conditionWaitMs}ms` };
+    const { conditionWaitMs: waitMs } = options;
+    const parameters = waitMs === undefined ? undefined : { wait: `${Math.max(Math.ceil(waitMs), 1)}ms` };
     return this.#call({ path, parameters, body: encode(message), headers: { "Content-Type": "application/json" } }, options);
   }
 

@@ -209,7 +209,7 @@ class AsyncClient:
         return Opening(_wrap_result(AsyncMirror, lambda: self._core.mirror(prefix, consistency, timeout)))
 
     def lock(self, name: str, ttl: float = 10, wait: float | None = None, *, timeout: float | None = None) -> Opening[AsyncLock]:
-        """Acquires a lock, and returns it for an `async with` block. It is neither reentrant nor fair.
+        """Acquires a lock, and returns it for an `async with` block. Waiters get it in order of arrival. It is not reentrant.
 
         Raises Conflict if another holder still has it after `wait`; None waits forever. The timeout covers each request.
         """

@@ -180,7 +180,7 @@ class Client:
         return Mirror(run_blocking(self._core.mirror(prefix, consistency, timeout)))
 
     def lock(self, name: str, ttl: float = 10, wait: float | None = None, *, timeout: float | None = None) -> Lock:
-        """Acquires a lock, and returns it for a `with` block. It is neither reentrant nor fair.
+        """Acquires a lock, and returns it for a `with` block. Waiters get it in order of arrival. It is not reentrant.
 
         Raises Conflict if another holder still has it after `wait`; None waits forever. The timeout covers each request.
         """

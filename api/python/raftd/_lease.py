@@ -4,9 +4,10 @@ import math
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable
 from contextlib import suppress
+from dataclasses import replace
 
 from ._arguments import encode_json, encode_ttl
-from ._errors import RaftdError, Rejected
+from ._errors import RaftdError, Rejected, UnknownOutcome
 from ._retry import FIRST_TIMEOUT, Retry, read_clock
 from ._runtime import Job
 from ._scope import Scope
@@ -27,10 +28,12 @@ class Lease(ABC):
         self._value = value
         self._ttl = ttl
         self._timeout = timeout
-        self._renewed = -math.inf  # When the last successful renewal was sent.
+        self._undo_timeout = timeout  # The timeout of the deletion after an unsettled creation.
+        self._renewed = -math.inf  # When the successful creation or the last successful renewal was sent.
         self._renewal: Retry | None = None  # The attempts of a renewal that has not succeeded.
         self._may_own_key = False
         self._unsettled: str | None = None  # The idempotency key of a creation that may still arrive.
+        self._creation_sent = -math.inf  # When the idempotency key of the last creation was first sent.
         self._taken_away = False  # True if the deletion found that another client had changed the key.
         self._join_renewals: Job | None = None
         self._clean_up_once = transport.runtime.protect(self._clean_up)
@@ -58,33 +61,44 @@ class Lease(ABC):
         """Returns the time since the last successful renewal was sent, as a fraction of the time to live."""
         return (read_clock() - self._renewed) / self._ttl
 
-    async def _create_key(self, scope: Scope, *, overwrite: bool = False, queue: Queue = "calls") -> int | None:
-        """Returns the key's `modified`, or None if it exists already."""
+    async def _create_key(self, scope: Scope, *, overwrite: bool = False, queue: Queue = "calls", wait: float | None = None,
+                          retry: Retry | None = None) -> int | None:
+        """Returns the key's `modified`, or None if it exists, and still does after the `wait` at the leader.
+
+        Repeats an unsettled creation with its idempotency key, so that at most one can still arrive.
+        """
         create = {"op": "set", "key": self.key, "value": self._value, **encode_ttl(self._ttl)}
         command = create if overwrite else {"op": "txn", "if": [{"key": self.key, "absent": True}], "then": [create]}
-        request = build_write(command, queue=queue)
-        scope.raise_if_cancelled()
         earlier = self._unsettled
+        request = build_write(command, earlier, queue)
+        if wait is not None:
+            request = replace(request, parameters={"wait": f"{max(math.ceil(wait * 1000), 1)}ms"})
+        scope.raise_if_cancelled()
+        if not earlier:
+            self._creation_sent = read_clock()
         self._unsettled = request.headers["Idempotency-Key"]  # It stays if the call is interrupted, or its outcome is unknown.
         try:
-            response = await self._transport.call(request, Retry(self._transport.rotation, self._timeout), scope)
-        except Rejected:
-            self._unsettled = earlier
+            response = await self._transport.call(request, retry or Retry(self._transport.rotation, self._timeout), scope)
+        except (Rejected, UnknownOutcome) as error:
+            if isinstance(error, Rejected):
+                self._unsettled = earlier
+            last = error if isinstance(error, Rejected) else error.__context__  # The error of the last attempt.
+            if isinstance(last, Rejected) and last.code == "condition_failed":
+                return None
             raise
         created = overwrite or response.result["succeeded"]
-        self._may_own_key |= created
+        if created:
+            self._may_own_key, self._renewed = True, self._creation_sent
         self._unsettled = None
         return response.index if created else None
 
-    async def _renew(self, timeout: float, scope: Scope, *, fence: int | None = None, first: bool = False) -> bool:
+    async def _renew(self, timeout: float, scope: Scope, *, fence: int | None = None, foreground: bool = False) -> bool:
         """Returns whether the key still had the value, and a lock's `fence`. Sends no idempotency key, so that a retry renews it again.
 
-        The caller waits for the `first` renewal of a lock. With a long time to live, that has the attempts of any other call,
-        because a frozen node would use up its timeout.
+        In the `foreground`, it has the attempts of any other call, because a frozen node could use up the caller's timeout.
         """
         command = self._build_if_owned({"op": "touch", "key": self.key, **encode_ttl(self._ttl)}, fence)
-        attempt_timeout = self._ttl * ATTEMPT_TIMEOUT
-        retry = self._renewal = Retry(self._transport.rotation, timeout, None if first and attempt_timeout > FIRST_TIMEOUT else attempt_timeout)
+        retry = self._renewal = Retry(self._transport.rotation, timeout, None if foreground else self._ttl * ATTEMPT_TIMEOUT)
         sent = read_clock()
         response = await self._transport.call(Request("/v1/propose", encode_json(command), queue=None), retry, scope)
         self._renewal = None
@@ -103,8 +117,7 @@ class Lease(ABC):
     async def _delete_key(self) -> bool:
         """Returns whether the key still had the value. Has its own scope, because it also runs while the client closes."""
         command = self._build_if_owned({"op": "delete", "key": self.key, "quiet": True})
-        # The call's timeout covers only the acquisition, and the cleanup if that fails. A key that is not deleted expires.
-        timeout = min(self._ttl, self._timeout if self._unsettled else self._transport.timeout)
+        timeout = min(self._ttl, self._undo_timeout if self._unsettled else self._transport.timeout)  # A key that is not deleted expires.
         retry = Retry(self._transport.rotation, timeout, min(self._ttl * ATTEMPT_TIMEOUT, FIRST_TIMEOUT))
 
         async def send(idempotency_key: str | None) -> bool:

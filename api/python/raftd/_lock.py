@@ -7,17 +7,21 @@ import secrets
 import socket
 import threading
 import time
-from contextlib import closing, suppress
 from typing import Literal
 
-from ._errors import Conflict, LockLost, RaftdError, Rejected, Unavailable
+from ._commands import build_get
+from ._errors import Conflict, LockLost, RaftdError, Rejected, Unavailable, UnknownOutcome
 from ._lease import RENEW_AFTER, Lease
 from ._queue import Ticket
+from ._retry import FIRST_TIMEOUT, Retry
 from ._runtime import run_blocking
-from ._stream import Stream
-from ._topics import KeyTopic
 from ._transport import Transport
-from ._types import Put, Synced
+
+# A waiter keeps its place at the leader from one round to the next. A round is shorter than RENEW_AFTER, so the new key needs no renewal.
+ROUND = 1 / 4  # A fraction of the time to live.
+MAX_ROUND = 2.5  # Seconds. A frozen node is noticed after a round.
+FIRST_ROUND = 0.25  # Seconds. It fits into the grace of an ordinary attempt.
+ROUND_PAUSE = 0.05  # Seconds. It follows a round that has ended early.
 
 LOST_AFTER = 4 / 5  # A fraction of the time to live.
 POLL_INTERVAL = 0.05  # Seconds. Timeouts stand still while the machine is suspended.
@@ -32,6 +36,7 @@ class LockLease(Lease):
     def __init__(self, transport: Transport, name: str, ttl: float, timeout: float) -> None:
         super().__init__(transport, name, {"host": socket.gethostname(), "pid": os.getpid(), "id": secrets.token_hex(16)}, ttl, timeout)
         self.fence = 0
+        self._holder: object = "another client"  # The value of the key at the last read.
         self._cluster = transport.cluster
         self._entered = threading.Lock()
         self._held_until_release = False
@@ -87,43 +92,57 @@ class LockLease(Lease):
             self.renewals.cancel()
 
     async def _compete(self, deadline: float) -> None:
-        """Acquires the lock. Only the first of a client's waiters watches the key, so that a release does not wake them all."""
-        with Ticket(self._transport.contenders, self.key) as ticket:
-            while not await self._try_acquire():
-                left = deadline - time.monotonic()
-                if left > 0 and not await ticket.wait(left, self._transport.scope):
-                    raise Conflict("locked", f"the lock {self.key!r} has another holder")
-                other = (await self._transport.query({"op": "get", "key": self.key, "meta": True}, self._timeout)).result
-                if other["found"]:
-                    if "expires_ms" not in other:
-                        raise Rejected("not_a_lock", f"the key {self.key!r} never expires, so it is not a lock; choose another name")
-                    await self._wait_for_change(other["modified"], deadline)
-                if time.monotonic() >= deadline:
-                    raise Conflict("locked", f"the lock {self.key!r} is held by {other.get('value', 'another client')}")
+        """Waits in rounds. Only the first fails in an outage, and none keeps other calls waiting."""
+        scope = self._transport.scope
+        with Ticket(self._transport.waiters, None) as ticket:  # If the client has many first rounds, this one only tries.
+            if await ticket.wait(0, scope):
+                fence = await self._create_key(scope, queue=None, wait=min(deadline - time.monotonic(), self._timeout / 4, FIRST_ROUND))
+            else:
+                fence = await self._create_key(scope, wait=0)
+        if await self._confirm(fence):
+            return
+        if time.monotonic() >= deadline:
+            await self._read_holder(self._timeout)
+        with Ticket(self._transport.waiters, self.key) as ticket:
+            while await ticket.wait(deadline - time.monotonic(), scope) and (left := deadline - time.monotonic()) > 0:
+                if await self._confirm(await self._wait_round(min(left, self._ttl * ROUND, MAX_ROUND))):
+                    return
+        raise Conflict("locked", f"the lock {self.key!r} is held by {self._holder}")
 
-    async def _try_acquire(self) -> bool:
-        """Creates the key, and renews it until it is fresh. The response to a retry reports success even if it has expired since."""
-        self._cluster = self._transport.cluster
-        if (fence := await self._create_key(self._transport.scope)) is None:
+    async def _wait_round(self, wait: float) -> int | None:
+        """Returns the fence if the waiter's turn has come. An outage only ends the round."""
+        transport, end = self._transport, time.monotonic() + wait
+        self._cluster = transport.cluster
+        self._undo_timeout = FIRST_TIMEOUT  # A wait ends quickly, even in an outage.
+        try:
+            retry = Retry(transport.rotation, wait + FIRST_TIMEOUT, wait + FIRST_TIMEOUT)
+            if (fence := await self._create_key(transport.scope, queue=None, wait=wait, retry=retry)) is not None:
+                return fence
+            await self._read_holder(FIRST_TIMEOUT)
+        except (Unavailable, UnknownOutcome):
+            pass
+        except Rejected as error:
+            if error.code != "wrong_cluster":
+                raise
+        await transport.runtime.back_off(min(end - time.monotonic(), ROUND_PAUSE), transport.scope)
+        return None
+
+    async def _confirm(self, fence: int | None) -> bool:
+        """Returns whether a creation has acquired the lock. Renews an old key: a retry reports success even if it has expired since."""
+        if fence is None:
             return False
         self.fence = fence
         deadline = time.monotonic() + self._timeout
-        first = True
         while self._measure_age() >= RENEW_AFTER:
-            if not await self._renew(deadline - time.monotonic(), self._transport.scope, fence=fence, first=first):
+            if not await self._renew(deadline - time.monotonic(), self._transport.scope, fence=fence, foreground=True):
                 return False
-            first = False
         return True
 
-    async def _wait_for_change(self, modified: int, deadline: float) -> None:
-        """Returns when the key no longer has this version, or at the deadline. A stream begins with the state, so it misses no release."""
-        unchanged = False
-        with closing(Stream(self._transport, KeyTopic(self.key, prefix=False), deadline=deadline)) as stream, suppress(Unavailable):
-            while event := await stream.read_event():
-                if not isinstance(event, Synced):
-                    unchanged = isinstance(event, Put) and event.modified == modified
-                elif not unchanged:
-                    return
+    async def _read_holder(self, timeout: float) -> None:
+        other = (await self._transport.query(build_get(self.key), timeout)).result
+        if other["found"] and "expires_ms" not in other:
+            raise Rejected("not_a_lock", f"the key {self.key!r} never expires, so it is not a lock; choose another name")
+        self._holder = other.get("value", "another client")
 
     async def _keep_renewing(self) -> None:
         try:

@@ -120,7 +120,7 @@ class Transport:
         self.cleanups: set[Job] = set()  # The parts of closing that wait, such as the release of a lock.
         self.monitor = Monitor(runtime, nodes, self._probe)
         self.pool = Pool(runtime, nodes)
-        self.contenders = Queues(runtime, 1)  # Locks and updates that have met a conflict, by their keys.
+        self.contenders = Queues(runtime, 1)  # Updates that have met a conflict, by their keys.
         self.waiters = Queues(runtime, MAX_CALLS)  # The waiters of each lock, which have a connection each.
         self.last_reads: dict[bytes, SharedRead] = {}  # Those of `wait_for`, by their queries.
         self._calls = Queues(runtime, MAX_CALLS)

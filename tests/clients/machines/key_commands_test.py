@@ -14,7 +14,8 @@ class KeyCommandTests:
     def test_a_service_explains_a_lock_and_each_write_of_a_key(self) -> None:
         node = self.start_service()
         with raftd.Client(f"http://127.0.0.1:{node.port}") as db:
-            for call in (lambda: db.lock("a"), lambda: db.put("a", 1), lambda: db.add("a"), lambda: db.touch("a", 1), lambda: db.delete("a")):
+            self.assertRaisesRegex(raftd.Rejected, "^bad_request: .*only with --machine hashmap", db.lock, "a")
+            for call in (lambda: db.put("a", 1), lambda: db.add("a"), lambda: db.touch("a", 1), lambda: db.delete("a")):
                 with self.assertRaisesRegex(raftd.Rejected, f'^invalid_command: unknown command "[a-z]+"; {HINT}; the commands are: '):
                     call()
         self.assertNotIn(HINT, self.get_refusal(node.propose({"op": "other"})))

@@ -1,5 +1,6 @@
 """Locks and registrations: their acquisition, renewal, loss and release."""
 
+import itertools
 import json
 import subprocess
 from pathlib import Path
@@ -16,6 +17,7 @@ UNSETTLED = "Rejected" if CLIENT in ("go", "java") else "UnknownOutcome"  # Thos
 
 # Parts of the requests.
 CREATION, RENEWAL, RELEASE = '"absent"', '"touch"', '"delete"'
+ROUND = "wait=2500ms"  # A round of a waiter whose time to live is at least 10 s.
 
 
 class LeaseScenario(Scenario):
@@ -30,8 +32,11 @@ class LeaseScenario(Scenario):
         query = {"op": "get", "key": key, "meta": True}
         return wait_for(lambda: self.rig.nodes[node].query(query).json()["result"], "the read succeeds")
 
-    def count_creations(self) -> int:
-        return len({request["headers"]["idempotency-key"] for request in self.rig.requests(CREATION)})
+    def start_waiter(self, client: Call, ttl_ms: int = PATIENT_MS) -> Call:
+        return client.start("lock", key="l", ttl_ms=ttl_ms)
+
+    def wait_contenders(self, count: int) -> None:
+        wait_for(lambda: len({request["body"] for request in self.rig.requests(CREATION)}) >= count, "all have tried")
 
     def assert_lost(self, lock: Call, reason: str) -> None:
         """Closes a lock, and asserts that it reports a loss with this reason."""
@@ -70,6 +75,13 @@ class Acquisition(LeaseScenario):
             self.fails(self.db.start("lock", key="l", **options), "Rejected", "not_a_lock")
         self.assertEqual(self.read("l"), "data")
 
+    def test_key_that_becomes_permanent_ends_the_wait(self) -> None:
+        self.write({"op": "set", "key": "l", "value": "holder", "ttl_ms": PATIENT_MS})
+        waiter = self.start_waiter(self.db, 4000)
+        self.wait_requests(CREATION, 3)
+        self.write({"op": "set", "key": "l", "value": "data"})
+        self.fails(waiter, "Rejected", "not_a_lock")
+
     def test_release_before_any_request_of_a_waiter_is_not_missed(self) -> None:
         for passed in range(3):
             holder = self.lock_elsewhere()
@@ -87,27 +99,73 @@ class Acquisition(LeaseScenario):
         client = self.connect(timeout_ms=3000)
         self.write({"op": "set", "key": "l", "value": "crashed", "ttl_ms": 4000})
         self.lock(client=client).call("close")
-        self.assertLessEqual(self.count_creations(), 2)
+        waits = [request["parameters"]["wait"] for request in self.rig.requests(CREATION)]
+        self.assertEqual((waits[0], waits[-1], self.rig.requests(RENEWAL)), ("250ms", "2500ms", []))
+        self.assertLess(len(waits), 10)
 
-    def test_waiters_of_one_client_take_turns(self) -> None:
-        count = 20
+    def test_wait_outlasts_an_outage_and_a_lost_response_to_its_first_round(self) -> None:
         holder = self.lock_elsewhere()
-        waiters = [self.db.start("lock", key="l", ttl_ms=PATIENT_MS) for _ in range(count)]
-        wait_for(lambda: self.count_creations() == count, "all have tried")
-        self.fails(self.db.start("lock", key="l", wait_ms=200), "Conflict", "locked")
-        while waiters:
-            holder.call("close")
-            [holder] = wait_for(lambda: [waiter for waiter in waiters if waiter.ended.is_set()], "the next waiter has the lock")
-            waiters.remove(holder)
+        self.rig.fault(match=CREATION, cut_after=0)
+        waiter = self.start_waiter(self.connect(timeout_ms=3000))
+        self.wait_requests(ROUND)
+        self.rig.fault(**problem(503, "no_leader", times=None))
+        self.rig.disconnect()
+        wait_for(lambda: (rounds := self.rig.requests(ROUND))[-1]["time"] > rounds[0]["time"] + 5, "the outage exceeds each timeout")
+        self.rig.clear()
         holder.call("close")
-        self.assertLessEqual(self.count_creations(), 2 * count + 1, "a release wakes only one waiter")
+        self.assertEqual(waiter.result(), self.read_entry()["modified"])
+        self.assertEqual(len({request["headers"]["idempotency-key"] for request in self.rig.requests(CREATION)}), 1, "none was settled")
+        waiter.call("close")
+
+    def test_waiter_pauses_if_the_node_does_not_wait(self) -> None:
+        self.rig.fault(match=CREATION, times=5, forward=False, status=200, body={"index": 1, "term": 1, "result": {"succeeded": False}})
+        self.lock().call("close")
+        pauses = [later["time"] - earlier["time"] for earlier, later in itertools.pairwise(self.rig.requests(ROUND))]
+        self.assertGreater(min(pauses), 0.04)
+
+    def test_handover_takes_two_entries_with_few_and_with_many_waiters(self) -> None:
+        for clients, each in (1, 2), (2, 40):
+            holder = self.lock_elsewhere()
+            self.rig.forget_requests()
+            waiters = [self.start_waiter(client) for client in [self.connect() for _ in range(clients)] * each]
+            self.wait_contenders(len(waiters))
+            fences = [holder.result()]
+            while waiters:
+                holder.call("close")
+                [holder] = wait_for(lambda: [waiter for waiter in waiters if waiter.ended.is_set()], "the next waiter has the lock")
+                waiters.remove(holder)
+                fences.append(holder.result())
+            holder.call("close")
+            self.assertEqual({later - earlier for earlier, later in itertools.pairwise(fences)}, {2})
+
+    def test_crowd_of_waiters_leaves_connections_for_other_calls(self) -> None:
+        holder = self.lock()
+        self.rig.fault(match=ROUND, hold=True, times=None)
+        waiters = [self.start_waiter(self.db) for _ in range(150)]
+        self.wait_contenders(1 + len(waiters))
+        self.wait_requests(ROUND, 32)
+        self.fails(self.db.start("lock", key="l", wait_ms=200), "Conflict", "locked")
+        self.lock("other").call("close")
+        self.assertEqual(self.db.call("add", key="n"), 1)
+        holder.call("close")
+        self.assertEqual(len({request["body"] for request in self.rig.requests(ROUND)}), 32)
+        self.rig.clear()
+
+    def test_round_that_arrives_after_the_end_of_its_wait_has_no_effect(self) -> None:
+        holder = self.lock_elsewhere()
+        self.rig.fault(match=ROUND, hold=True, forward=False, times=None)
+        waiter = self.start_waiter(self.db)
+        self.wait_requests(ROUND)
+        self.db.call("close")
+        self.fails(waiter, "Rejected", "closed")
+        holder.call("close")
+        self.assertEqual((self.rig.replay(ROUND).get("code"), self.read("l")), ("key_reused", None))
 
     def test_retry_that_succeeds_after_the_key_has_expired_acquires_nothing(self) -> None:
         self.rig.fault(match=CREATION, cut_after=0)
         self.rig.fault(match=CREATION, hold=True, times=None)
-        late = self.db.start("lock", key="l", ttl_ms=PATIENT_MS, wait_ms=0)
-        wait_for(lambda: self.read("l"), "the first attempt is applied")
-        self.write({"op": "touch", "key": "l", "ttl_ms": 1})
+        late = self.db.start("lock", key="l", ttl_ms=1000, wait_ms=0)
+        self.wait_requests(CREATION, 2)
         holder = self.lock_elsewhere()
         self.rig.clear()
         self.fails(late, "Conflict", "locked")
@@ -115,6 +173,7 @@ class Acquisition(LeaseScenario):
 
     def test_renewal_counts_from_its_request_and_not_from_its_slow_response(self) -> None:
         success = json.dumps({"index": 1, "term": 1, "result": {"succeeded": True}})
+        self.rig.fault(match=CREATION, delay=1)  # The key may be a third of its time to live old, so the client renews it.
         self.rig.fault(match=RENEWAL, status=200, body=" " * 3000 + success, rate=2000)  # It takes half of the time to live.
         self.rig.fault(match=RENEWAL, hold=True, times=None)
         late = self.db.start("lock", key="l", ttl_ms=3000, wait_ms=0)
@@ -149,6 +208,30 @@ class Acquisition(LeaseScenario):
             self.fails(self.db.start("lock", key="l", wait_ms=0), "Conflict", "locked")
 
 
+class Order(LeaseScenario):
+    options = {"count": 3}
+
+    def test_waiters_at_all_nodes_keep_their_order_of_arrival_across_rounds(self) -> None:
+        def wait_new_round(node: int) -> None:
+            def count_rounds() -> int:
+                return sum(request["node"] == node for request in self.rig.requests(ROUND))
+            before = count_rounds()
+            wait_for(lambda: count_rounds() > before, "a round begins")
+            self.read("l", node)  # The round reaches the leader before this read returns.
+
+        holder = self.lock_elsewhere()
+        waiters = []
+        for node, url in enumerate(self.rig.proxied):
+            waiters.append(self.start_waiter(self.connect([url])))
+            wait_for(lambda: any(request["node"] == node for request in self.rig.requests(ROUND)), "the waiter has a place")
+        for node, waiter in enumerate(waiters):
+            wait_new_round(node)  # Without its old place, the waiter would now be the last.
+            holder.call("close")
+            [holder] = wait_for(lambda: [later for later in waiters[node:] if later.ended.is_set()], "the next waiter has the lock")
+            self.assertIs(holder, waiter)
+        holder.call("close")
+
+
 class HeldLock(LeaseScenario):
     def test_renewals_outlast_the_timeout_and_ignore_retry_after(self) -> None:
         lock = self.lock(ttl_ms=13_500, client=self.connect(timeout_ms=4000))
@@ -158,7 +241,6 @@ class HeldLock(LeaseScenario):
         lock.call("close")
         renewals = self.rig.requests(RENEWAL)
         self.assertEqual([request for request in renewals if "idempotency-key" in request["headers"]], [], "a retry must renew again")
-        self.assertIn("timeout=2000ms", renewals[0]["path"], "the caller waits for the first renewal")
         self.assertIn("timeout=2250ms", renewals[-1]["path"], "an attempt takes a sixth of the time to live")
 
     def test_failed_renewals_signal_the_loss_with_its_reason(self) -> None:
@@ -190,7 +272,7 @@ class HeldLock(LeaseScenario):
     def test_lock_that_an_operator_breaks_is_lost_and_the_next_holder_waits_for_its_expiry(self) -> None:
         holder = self.lock(ttl_ms=6000)
         waiter = self.db.start("lock", key="l", ttl_ms=PATIENT_MS)
-        wait_for(lambda: self.count_creations() == 2, "the waiter has tried")
+        self.wait_requests(ROUND)
         expiry = self.read_entry()["expires_ms"]
         breaker = self.enterContext(subprocess.Popen([RAFTCTL, "--endpoints", self.rig.urls[0], "lock", "--break", "l"], stdout=subprocess.DEVNULL))
         self.addCleanup(breaker.kill)
@@ -199,7 +281,7 @@ class HeldLock(LeaseScenario):
         waiter.result()
         self.assertGreaterEqual(self.read_entry()["now_ms"], expiry)
         self.assertEqual(breaker.wait(PROGRAM_DEADLINE), 0)
-        self.assertLess(self.count_creations(), 10, "the waiter does not spin")
+        self.assertLess(len(self.rig.requests(ROUND)), 10, "the waiter does not spin")
         waiter.call("close")
 
     def test_release_detects_a_loss_and_leaves_the_next_holder_alone(self) -> None:

@@ -30,10 +30,10 @@ class OneUrl(Scenario):
 
 
 class FrozenNode(OneUrl):
-    def test_long_lock_is_acquired_if_its_first_renewal_gets_no_response(self) -> None:
-        self.rig.fault(match="touch", stall_after=0)
+    def test_long_lock_is_acquired_if_its_creation_gets_no_response(self) -> None:
+        self.rig.fault(match="absent", stall_after=0)
         self.db.open("lock", key="l", ttl_ms=300_000).call("close")
-        self.assertGreater(len(self.rig.requests("touch")), 1)
+        self.assertGreater(len(self.rig.requests("absent")), 1)
 
 
 @unittest.skipUnless(CAN_MOUNT, "another /etc/hosts takes a user namespace")

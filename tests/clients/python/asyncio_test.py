@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable
 from unittest import mock
 
 import raftd
-from harness import DEADLINE
+from harness import DEADLINE, wait_for
 from support import USES_ASYNCIO, ClientTest
 
 
@@ -114,13 +114,13 @@ class AsyncioTest(ClientTest):
         async def run(db: raftd.AsyncClient) -> None:
             lock = await asyncio.create_task(db.lock("k", ttl=600))
             waiters = [asyncio.create_task(hold_lock(db)) for _ in range(50)]
-            await asyncio.to_thread(self.wait_requests, "absent", 51)
+            await asyncio.to_thread(wait_for, lambda: len({request["body"] for request in self.rig.requests("absent")}) > 50, "all have tried")
             for waiter in waiters[:40]:
                 waiter.cancel()
             await lock.release()
             await asyncio.gather(*waiters[40:])
             await asyncio.wait(waiters)
-            self.assertEqual((await db.get("k"), db._core.transport.contenders._queues), (None, {}))
+            self.assertEqual((await db.get("k"), db._core.transport.waiters._queues), (None, {}))
         self.run_async(run)
 
     def test_iterators_survive_a_cancelled_wait(self) -> None:

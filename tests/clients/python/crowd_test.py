@@ -15,7 +15,7 @@ class CrowdTest(ClientTest):
             calls = [start(self.db.add, "crowd", timeout=600) for _ in range(50)]
             self.wait_requests("crowd", 32)
             clock.return_value = 201
-            self.wait_requests("touch", 2)
+            self.wait_requests("touch")
         self.assertIsNone(self.db.get("l", consistency="stale"))
         self.assertEqual(len(self.rig.requests("crowd")), 32)
         self.rig.clear()

@@ -1,5 +1,6 @@
 """Short timeouts and slow queries, with slow and silent nodes."""
 
+import itertools
 from collections.abc import Callable
 from unittest import mock
 
@@ -27,9 +28,11 @@ class ShortTimeoutTest(ClientTest):
         self.wait_disconnected()
 
     @mock.patch("raftd._retry.FIRST_TIMEOUT", 60)
-    def test_first_renewal_of_a_lock_leaves_a_silent_node_in_time(self) -> None:
+    def test_renewal_of_a_slowly_acquired_lock_leaves_a_silent_node_in_time(self) -> None:
         self.rig.fault(match="touch", hold=True, forward=False)
-        self.client(timeout=SHORT).lock("l", ttl=600).release()
+        with mock.patch("raftd._lease.read_clock", side_effect=itertools.chain([0], itertools.repeat(300))):
+            self.client(timeout=SHORT).lock("l", ttl=600).release()
+        self.assertEqual(len(self.rig.requests("touch")), 2)
 
     @only_for_threads
     def test_call_works_if_no_thread_can_start(self) -> None:

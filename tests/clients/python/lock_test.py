@@ -21,12 +21,12 @@ class LockTest(ClientTest):
             lock = self.db.lock("l", ttl=100)
             self.rig.fault(match="touch", hold=True)
             clock.return_value = 40
-            self.wait_requests("touch", 2)
+            self.wait_requests("touch")
             clock.return_value = 79  # The time counts from the request at 40, not from this late response.
             with self.rig.proxies[0].changed:
                 self.rig.clear()
                 self.rig.fault(match="touch", hold=True, times=None)
-            self.wait_requests("touch", 3)
+            self.wait_requests("touch", 2)
             clock.return_value = 119
             self.assertFalse(lock.lost.is_set())
             clock.return_value = 120

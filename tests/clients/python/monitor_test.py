@@ -45,7 +45,7 @@ class StreamsCase(ClientTest):
         wait_for(lambda: len(self.transport.monitor.streams) == count, f"{count} streams")
 
     def follow_key(self) -> list[Callable[[], Any]]:
-        """Opens a stream of each of the six kinds. Returns functions that wait until they have seen the deletion of `k`."""
+        """Opens a stream of each of the five kinds. Returns functions that wait until they have seen the deletion of `k`."""
         self.direct.put("k", 1, ttl=600)
         watches = [self.db.watch("k"), self.db.watch_prefix("k")]
         for watch in watches:
@@ -53,8 +53,8 @@ class StreamsCase(ClientTest):
         query, mirror = self.db.watch_query(GET), self.db.mirror("k")
         next(query)
         waits = [*(start(until_synced, watch) for watch in watches), start(next, query), start(mirror.changed),
-                 start(self.db.wait_for, GET, lambda result: result.get("value") != 1), start(self.db.lock, "k")]
-        self.wait_streams(6)
+                 start(self.db.wait_for, GET, lambda result: result.get("value") != 1)]
+        self.wait_streams(5)
         return waits
 
 
@@ -67,8 +67,8 @@ class ReconnectTest(StreamsCase):
         self.follow_key()
         self.rig.disconnect()
         queues = self.transport._reconnects._queues
-        wait_for(lambda: [ticket.waiting.cancelled for ticket in list(queues.get("streams", ()))] == [True] * 4 + [False] * 2, "four turns")
-        self.assertEqual((self.db.add("n"), len(self.rig.requests("watch"))), (1, 6))
+        wait_for(lambda: [ticket.waiting.cancelled for ticket in list(queues.get("streams", ()))] == [True] * 4 + [False], "four turns")
+        self.assertEqual((self.db.add("n"), len(self.rig.requests("watch"))), (1, 5))
         self.db.close()
         wait_for(lambda: not queues, "the streams have left the queue")
 
@@ -87,11 +87,11 @@ class ReconnectTest(StreamsCase):
         waits = self.follow_key()
         self.rig.fault(match="watch", hold=True, times=None)
         self.rig.disconnect()
-        self.wait_requests("watch", 12)
+        self.wait_requests("watch", 10)
         self.rig.clear()
         self.direct.delete("k")
         self.assertTrue(all(wait() for wait in waits))
-        self.assertEqual(self.list_nodes("watch"), [0] * 6 + [1] * 6)
+        self.assertEqual(self.list_nodes("watch"), [0] * 5 + [1] * 5)
 
     def test_read_that_another_node_serves_moves_the_streams(self) -> None:
         for fault in {"stall_after": 0}, {"cut_after": 0}:
@@ -153,8 +153,8 @@ class ProbeTest(StreamsCase):
         self.rig.silence(0)
         self.direct.delete("k")
         self.assertTrue(all(wait() for wait in waits))
-        self.assertEqual(self.list_nodes("watch"), [1] * 6)
-        self.assertLess(self.list_nodes("healthz").count(0), 6)
+        self.assertEqual(self.list_nodes("watch"), [1] * 5)
+        self.assertLess(self.list_nodes("healthz").count(0), 5)
 
     def test_streams_leave_a_node_that_refuses_connections(self) -> None:
         proxy = Proxy(free_ports(1)[0], self.rig.nodes[0].port)

@@ -28,7 +28,7 @@ class ProcessTest(ClientTest):
         self.rig.fault(**problem(429, "overloaded", match="paused", headers={"Retry-After": "500"}))
         loop, change, waiter = start(list, blocked), start(mirror.changed), start(self.db.lock, "taken")
         write, read = start(self.db.put, "silent", 1, timeout=600), start(self.db.get, "paused", timeout=600)
-        for match in ("silent", "paused", "key=taken"):
+        for match in ("silent", "paused", "wait=2500ms"):
             self.wait_requests(match)
         self.rig.silence()
         start(self.db.close)()

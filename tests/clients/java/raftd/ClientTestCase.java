@@ -37,6 +37,7 @@ abstract class ClientTestCase {
 
     /** Texts that only the requests of one step of a lock or a registration contain. */
     static final String CREATION = "\"absent\"";
+    static final String ROUND = "wait=2500ms";
     static final String RENEWAL = "\"touch\"";
     static final String RELEASE = "\"delete\"";
 

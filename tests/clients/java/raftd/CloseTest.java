@@ -27,7 +27,7 @@ final class CloseTest extends ClientTestCase {
         Mirror mirror = db.mirror("");
         direct.lock("lock", LONG_TTL);
         Background<?> waiter = Background.start(() -> db.lock("lock"));
-        rig.awaitRequests("key=lock", 1);
+        rig.awaitRequests(ROUND, 1);
 
         db.close();
         assertRejected("closed", events::join);

@@ -51,7 +51,7 @@ final class ElectionTest extends ClientTestCase {
         await("the first", first::isLeader);
         long fence = first.fence().orElseThrow();
         Election second = db.elect("lock", LONG_TTL);
-        rig.awaitRequests("watch", 1);
+        rig.awaitRequests(ROUND, 1);
         assertFalse(second.isLeader());
         first.close();
         await("the second", second::isLeader);
@@ -138,10 +138,11 @@ final class ElectionTest extends ClientTestCase {
         String name = "lock-" + UUID.randomUUID();
         AtomicInteger warnings = countWarnings(name);
         direct.put(name, "never expires");
-        db.elect(name, LONG_TTL);
+        db.elect(name, ttl(Duration.ofSeconds(2)));
         await("the first warning", () -> warnings.get() == 1);
         direct.put(name, "another holder", LONG_TTL);
-        rig.awaitRequests("watch", 1);
+        int reads = rig.requests("\"get\"").size();
+        rig.awaitRequests("\"get\"", reads + 2); // The first of these has found the holder.
         direct.put(name, "never expires");
         await("the second warning", () -> warnings.get() == 2);
     }
@@ -150,10 +151,10 @@ final class ElectionTest extends ClientTestCase {
     void closeEndsTheWaitOfACandidate() {
         HeldLock holder = direct.lock("lock", LONG_TTL);
         Election election = db.elect("lock", LONG_TTL);
-        rig.awaitRequests("watch", 1);
-        int stream = rig.requests("watch").get(0).port();
+        rig.awaitRequests(ROUND, 1);
+        int port = rig.requests(ROUND).get(0).port();
         election.close();
-        await("the stream to close", () -> !rig.clientPorts().contains(stream));
+        await("the connection to close", () -> !rig.clientPorts().contains(port));
         holder.close();
     }
 

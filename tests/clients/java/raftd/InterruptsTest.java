@@ -169,13 +169,13 @@ final class InterruptsTest extends ClientTestCase {
 
     @ParameterizedTest
     @MethodSource("threads")
-    void waitForALockEndsInTurnAndOutOfTurn(ThreadFactory threads) {
+    void waitForALockEndsAndLeavesItToOthers(ThreadFactory threads) {
         HeldLock holder = direct.lock("lock", LONG_TTL);
         Background<?> first = Background.start(threads, () -> db.lock("lock"));
-        rig.awaitRequests("watch", 1);
+        rig.awaitRequests(ROUND, 1);
         Background<?> second = Background.start(threads, () -> db.tryLock("lock", WAIT_LIMIT));
         Background<HeldLock> third = Background.start(threads, () -> db.lock("lock", LONG_TTL));
-        await("all to have tried", () -> rig.idempotencyKeys(CREATION).size() >= 3);
+        rig.awaitRequests("wait=250ms", 3);
         assertInterruptEnds(RejectedException.class, second);
         assertInterruptEnds(RejectedException.class, first);
         holder.close();

@@ -12,7 +12,7 @@ export const tests = {
     const calls = repeat(50, () => db.add("crowd", 1, { timeoutMs: 600_000 }));
     if (IN_BROWSER) await rejects(db.put("late", 1, { timeoutMs: 100 }), Unavailable, "timeout");
     await rejects(db.put("late", 1, { signal: AbortSignal.timeout(10) }), DOMException);
-    await waitFor(async () => (await requests("touch")).length >= 2 && countWrites(await requests("crowd")) >= width);
+    await waitFor(async () => (await requests("touch")).length > 0 && countWrites(await requests("crowd")) >= width);
     await lock.release();
     equal(await (IN_BROWSER ? direct : db).get("l", { consistency: "stale" }), undefined);
     equal([countWrites(await requests("crowd")), await requests("late")], [width, []]);

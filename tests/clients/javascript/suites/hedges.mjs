@@ -39,11 +39,11 @@ export const tests = {
     equal((await requests("watch")).filter((request) => parameter(request, "timeout") !== "2000ms"), []);
   },
 
-  async "the first renewal of a lock leaves a silent node in time"({ connect }) {
+  async "the first round of a lock leaves a silent node in time"({ connect }) {
     const { db, attempts } = connectToMock(connect);
     const locked = db.lock("l", () => "held", { ttlMs: 600_000, timeoutMs: 2000 });
-    // The creation, the hedge of the renewal, and the release.
-    for (const number of [0, 2, 3]) {
+    // The hedge of the creation, and the release.
+    for (const number of [1, 2]) {
       await Promise.race([locked, waitFor(() => attempts[number])]);
       attempts[number].respond([200, { index: 1, term: 1, result: { succeeded: true } }]);
     }

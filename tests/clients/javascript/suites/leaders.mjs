@@ -20,7 +20,6 @@ async function survive({ rig, connect, direct, urls }) {
       await db.put("count/lock", ((await db.get("count/lock")) ?? 0) + 1);
     }, TTL),
   ];
-  // The lock is not fair, so a round ends only when each client has had it.
   const work = async () => {
     for (; rounds <= lastRound; rounds++) await Promise.all(clients.flatMap(increment));
   };

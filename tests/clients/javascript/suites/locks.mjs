@@ -16,12 +16,12 @@ export const tests = {
     const lock = await hold(direct, "l", LONG);
     const controller = new AbortController();
     const aborted = rejects(db.lock("l", mustNotRun, { signal: controller.signal, waitMs: 2 ** 32 }), EvalError);
-    await waitFor(async () => (await requests("watch")).length > 0);
+    await waitFor(async () => (await requests("wait=2500ms")).length > 0);
     const closed = rejects(db.lock("l", mustNotRun), Rejected, "closed");
-    await waitFor(async () => (await requests("absent")).length >= 2);
+    await waitFor(async () => new Set((await requests("absent")).map(({ body }) => body)).size === 2);
     controller.abort(new EvalError());
     await aborted;
-    await waitFor(async () => (await requests("watch")).length >= 2); // The next waiter takes over.
+    await waitFor(async () => new Set((await requests("wait=2500ms")).map(({ body }) => body)).size === 2); // In a browser, it takes over.
     await db.close();
     await closed;
     await lock.release();

@@ -11,10 +11,18 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.concurrent.Future;
 
-/** The wait for a lock. */
+/**
+ * The wait for a lock. It waits in rounds, and keeps its place at the leader from one to the next. Only the first fails
+ * in an outage, and none keeps other calls waiting.
+ */
 final class Acquisition {
+    /** The number of a client's waiters for one lock that wait at the cluster. Each has a connection. */
+    static final int MAX_WAITERS = 32;
+
+    private static final Duration FIRST_ROUND = Duration.ofMillis(250); // It fits into the grace of an attempt.
+    private static final Duration MAX_ROUND = Duration.ofMillis(2500); // A frozen node is noticed after a round.
+    private static final Duration ROUND_PAUSE = Duration.ofMillis(50); // It follows a round that has ended early.
     private static final String HOST = findHostName();
 
     private final Transport transport;
@@ -51,18 +59,17 @@ final class Acquisition {
     }
 
     /**
-     * Returns the lock, or empty if the wait is over. Of the waiters in one client, only the first watches the key, so
-     * that a release does not wake them all.
+     * Returns the lock, or empty if the wait is over.
      *
-     * @param onWait runs each time that the caller begins to wait for another holder
+     * @param log gets the outcome of each round
      * @throws RejectedException after any failure; it tries to delete a key that it may have written
      */
-    Optional<HeldLock> run(Turns turns, Runnable onWait) {
+    Optional<HeldLock> run(Turns turns, OutageLog log) {
         return transport.tasks().run(() -> {
             HeldLock lock = null;
             try {
-                if (tryOnce()
-                        || turns.runInTurn(lease.key(), scope, deadline.remaining(), () -> tryAfterReleases(onWait))) {
+                if (turns.runInTurn("", scope, Duration.ZERO, this::waitFirstRound)
+                        || turns.runInTurn(lease.key(), scope, deadline.remaining(), inTurn -> waitInRounds(log))) {
                     lock = HeldLock.start(transport, scope, lease, cluster, fence);
                 }
                 return Optional.ofNullable(lock);
@@ -78,91 +85,89 @@ final class Acquisition {
         });
     }
 
-    private boolean tryAfterReleases(Runnable onWait) {
-        while (awaitRelease(onWait)) {
-            if (tryOnce()) {
+    /** Only tries if the client has many first rounds. */
+    private boolean waitFirstRound(boolean mayWait) {
+        Call call = newCall(lease.timeout());
+        Duration wait = Durations.min(deadline.remaining(), Durations.min(lease.timeout().dividedBy(4), FIRST_ROUND));
+        if (confirm(mayWait ? create(call.withoutQueue(), wait) : create(call, Duration.ZERO))) {
+            return true;
+        }
+        if (deadline.hasPassed()) {
+            checkKey(lease.timeout());
+        }
+        return false;
+    }
+
+    /** A round is shorter than the renewal interval, so the new key needs no renewal. */
+    private boolean waitInRounds(OutageLog log) {
+        Duration round = Durations.min(lease.ttl().dividedBy(4), MAX_ROUND);
+        while (!deadline.hasPassed()) {
+            if (confirm(waitRound(Durations.min(round, deadline.remaining()), log))) {
                 return true;
             }
         }
         return false;
     }
 
-    /**
-     * Creates the key, and renews it until it is fresh. The response to a retry reports success even if the key has
-     * expired since.
-     */
-    private boolean tryOnce() {
+    /** Returns the fence if the waiter's turn has come. An outage only ends the round. */
+    private OptionalLong waitRound(Duration wait, OutageLog log) {
+        Deadline end = Deadline.after(wait);
+        Duration timeout = wait.plus(Retry.FIRST_ATTEMPT_TIMEOUT);
+        lease.setUndoTimeout(Retry.FIRST_ATTEMPT_TIMEOUT); // A wait ends quickly, even in an outage.
+        try {
+            OptionalLong version = create(newCall(timeout).withoutQueue().withAttemptTimeout(timeout), wait);
+            if (version.isPresent()) {
+                return version;
+            }
+            checkKey(Retry.FIRST_ATTEMPT_TIMEOUT);
+            log.recordSuccess();
+        } catch (RaftdException e) {
+            if (scope.shouldStop()) {
+                throw scope.explainStop();
+            }
+            boolean isOutage = e instanceof UnavailableException || e instanceof UnknownOutcomeException;
+            if (!isOutage && !e.code().equals("wrong_cluster")) {
+                throw e;
+            }
+            log.recordFailure(e.getMessage());
+        }
+        scope.sleep(Durations.min(end.remaining(), ROUND_PAUSE));
+        return OptionalLong.empty();
+    }
+
+    private OptionalLong create(Call call, Duration wait) {
         cluster = transport.cluster();
-        OptionalLong version = lease.createIfAbsent(newCall().inCluster(cluster));
+        return lease.createIfAbsent(call.inCluster(cluster).withWait(wait));
+    }
+
+    /**
+     * Returns whether a creation has acquired the lock. Renews an old key, because a retry reports success even if the
+     * key has expired since.
+     */
+    private boolean confirm(OptionalLong version) {
         if (version.isEmpty()) {
             return false;
         }
         fence = version.getAsLong();
         lease.requireFence(fence);
-        Call renewals = newCall().inCluster(cluster);
-        // With a long time to live, the first renewal has the attempts of any other call. A frozen node would otherwise
-        // use up the caller's timeout.
-        if (!Durations.isShorter(Retry.FIRST_ATTEMPT_TIMEOUT, lease.attemptTimeout())) {
-            renewals.withAttemptTimeout(lease.attemptTimeout());
-        }
-        while (lease.renew(renewals)) {
-            if (Durations.isShorter(lease.age(), lease.renewalInterval())) {
-                return true;
+        Call renewals = newCall(lease.timeout()).inCluster(cluster);
+        while (!Durations.isShorter(lease.age(), lease.renewalInterval())) {
+            if (!lease.renew(renewals)) {
+                return false;
             }
-            renewals.withAttemptTimeout(lease.attemptTimeout());
         }
-        return false;
+        return true;
     }
 
-    /** Waits until the key is absent, or has another holder than at first. Returns false if the wait is over. */
-    private boolean awaitRelease(Runnable onWait) {
-        Optional<Keys.Found> holder = Keys.read(newCall(), lease.key(), false);
-        if (holder.isPresent() && !holder.get().expires()) {
+    /** Throws if the key is not a lock. */
+    private void checkKey(Duration timeout) {
+        if (Keys.read(newCall(timeout), lease.key(), false).filter(found -> !found.expires()).isPresent()) {
             String detail = "the key " + JsonWriter.quote(lease.key()) + " never expires, so it is not a lock";
             throw new RejectedException("not_a_lock", 0, detail + "; choose another name", null);
         }
-        if (holder.isPresent() && !deadline.hasPassed()) {
-            onWait.run();
-            return awaitChange(holder.get().entry().modified());
-        }
-        return !deadline.hasPassed();
     }
 
-    /**
-     * Waits until the key no longer has a version. Returns false if the wait is over. A stream begins with the present
-     * state, so it misses no release.
-     */
-    private boolean awaitChange(long version) {
-        Scope waiting = scope.newChild();
-        Future<?> timeout = transport.watchdog().cancelAfter(deadline.remaining(), waiting);
-        Subscription<Event> events =
-                new Subscription<>(transport, waiting, new KeyTopic(lease.key(), false), lease.timeout());
-        try {
-            boolean unchanged = false;
-            while (true) {
-                Event event = events.next();
-                events.removeDeadline();
-                if (!(event instanceof Event.Synced)) {
-                    unchanged = event instanceof Event.Put put && put.entry().modified() == version;
-                } else if (!unchanged) {
-                    return true;
-                }
-            }
-        } catch (RejectedException e) {
-            if (scope.shouldStop()) {
-                throw scope.explainStop();
-            }
-            if (waiting.isCanceled()) {
-                return false;
-            }
-            throw e;
-        } finally {
-            timeout.cancel(false);
-            waiting.cancel();
-        }
-    }
-
-    private Call newCall() {
-        return new Call(transport, scope, lease.timeout());
+    private Call newCall(Duration timeout) {
+        return new Call(transport, scope, timeout);
     }
 }

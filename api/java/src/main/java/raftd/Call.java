@@ -18,6 +18,7 @@ final class Call {
     private ClusterView cluster;
     private CallQueue queue; // Null if the call waits for no other.
     private Duration attemptTimeout; // If null, it grows with each round of the nodes.
+    private Duration wait; // How long the leader lets a write wait for its condition, or null.
     private Retry retry; // That of the last request.
 
     /**
@@ -77,9 +78,14 @@ final class Call {
         return this;
     }
 
+    Call withWait(Duration duration) {
+        wait = duration;
+        return this;
+    }
+
     /** Applies a command once. */
     Response propose(Object command, String idempotencyKey) {
-        Request request = Request.propose(JsonWriter.encode(command, transport.codec()), idempotencyKey);
+        Request request = Request.propose(JsonWriter.encode(command, transport.codec()), idempotencyKey, wait);
         boolean isLarge = queue == transport.queues().calls() && request.bodySize() > Window.LARGE_WRITE;
         return isLarge ? sendLarge(request) : send(request, queue);
     }

@@ -78,7 +78,7 @@ public final class Election implements AutoCloseable {
     private void compete() {
         while (!scope.shouldStop()) {
             Acquisition acquisition = new Acquisition(transport, scope, name, Durations.FOREVER, options);
-            try (HeldLock held = acquisition.run(turns, log::recordSuccess).orElseThrow()) {
+            try (HeldLock held = acquisition.run(turns, log).orElseThrow()) {
                 lock = held;
                 log.recordSuccess();
                 held.awaitEnd();

@@ -17,10 +17,12 @@ final class Lease {
     private final Json value;
     private final Duration ttl;
     private final Duration timeout;
-    private volatile Stopwatch renewed; // Started when the last successful renewal was sent; null before.
+    private volatile Stopwatch renewed; // Started when the creation or last renewal that succeeded was sent, or null.
     private long fence; // The version of a lock's key, once acquired; 0 for a registration.
     private boolean created;
     private String unsettled; // The idempotency key of a creation that may still arrive, or null.
+    private Stopwatch creationSent; // Started when the idempotency key of the last creation was first sent.
+    private Duration undoTimeout; // The timeout of the deletion after an unsettled creation.
 
     /** Checks the arguments, and sends nothing. */
     Lease(Transport transport, String key, Object value, Options options) {
@@ -29,6 +31,7 @@ final class Lease {
         this.value = Json.parse(JsonWriter.encode(value, transport.codec()));
         ttl = chooseTtl(options);
         timeout = options.timeout();
+        undoTimeout = transport.timeout();
     }
 
     /** Returns the time to live of a lease with these options. Throws if it is too short. */
@@ -65,7 +68,7 @@ final class Lease {
         return stopwatch == null ? Durations.FOREVER : stopwatch.elapsed();
     }
 
-    /** Writes the key unless it exists. Returns its version, or empty if it exists. */
+    /** Writes the key unless it exists. Returns its version, or empty if it outlasts the call's wait. */
     OptionalLong createIfAbsent(Call call) {
         return create(call, false);
     }
@@ -80,17 +83,34 @@ final class Lease {
         create(call, true);
     }
 
+    void setUndoTimeout(Duration duration) {
+        undoTimeout = duration;
+    }
+
+    /** Repeats an unsettled creation with its idempotency key, so that at most one can still arrive. */
     private OptionalLong create(Call call, boolean overwrites) {
         Map<String, Object> command = Operations.set(key, value, ttl);
-        String idempotencyKey = Call.newUniqueId();
+        String idempotencyKey = unsettled == null ? Call.newUniqueId() : unsettled;
+        if (unsettled == null) {
+            creationSent = Stopwatch.start();
+        }
         try {
             OptionalLong version = overwrites
                     ? OptionalLong.of(call.propose(command, idempotencyKey).index())
                     : Keys.proposeIf(call, command, 0, idempotencyKey);
-            created |= version.isPresent();
+            unsettled = null;
+            if (version.isPresent()) {
+                created = true;
+                renewed = creationSent;
+            }
             return version;
-        } catch (UnknownOutcomeException | ResultOmittedException e) {
-            unsettled = idempotencyKey;
+        } catch (RaftdException e) {
+            if (!(e instanceof RejectedException)) {
+                unsettled = idempotencyKey;
+            }
+            if (e.code().equals("condition_failed")) {
+                return OptionalLong.empty();
+            }
             throw e;
         }
     }
@@ -117,7 +137,7 @@ final class Lease {
         if (!created && unsettled == null) {
             return false;
         }
-        Deadline deadline = Deadline.after(Durations.min(ttl, transport.timeout()));
+        Deadline deadline = Deadline.after(Durations.min(ttl, unsettled == null ? transport.timeout() : undoTimeout));
         if (unsettled != null) {
             // The deletion may overtake the creation. With the same idempotency key, the cluster rejects the later of
             // the two.

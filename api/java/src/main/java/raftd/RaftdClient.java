@@ -31,8 +31,8 @@ import javax.net.ssl.SSLContext;
  */
 public final class RaftdClient implements AutoCloseable {
     private final Transport transport;
-    private final Turns lockTurns = new Turns();
-    private final Turns updateTurns = new Turns();
+    private final Turns lockTurns = new Turns(Acquisition.MAX_WAITERS);
+    private final Turns updateTurns = new Turns(1);
 
     private RaftdClient(Transport transport) {
         this.transport = transport;
@@ -351,7 +351,7 @@ public final class RaftdClient implements AutoCloseable {
 
     /**
      * Waits for a lock for as long as it has other holders. The timeout limits only each request. The lock excludes
-     * those of the other clients and of raftctl. It is neither reentrant nor fair.
+     * those of the other clients and of raftctl. Waiters get it in order of arrival. It is not reentrant.
      *
      * @param name a key, which nothing else may write
      * @param options {@link Option#ttl}, by default 10 s
@@ -448,7 +448,9 @@ public final class RaftdClient implements AutoCloseable {
     }
 
     private Optional<HeldLock> acquire(String name, Duration wait, Options options) {
-        return new Acquisition(transport, transport.scope(), name, wait, options).run(lockTurns, () -> {});
+        Acquisition acquisition = new Acquisition(transport, transport.scope(), name, wait, options);
+        OutageLog log = new OutageLog("the wait for the lock " + JsonWriter.quote(name), options.timeout());
+        return acquisition.run(lockTurns, log);
     }
 
     /** The settings of a client. It is not safe for concurrent use. */

@@ -28,9 +28,9 @@ final class Request {
         this.body = body == null ? null : body.getBytes(UTF_8);
     }
 
-    /** Returns a write. If the idempotency key is null, each attempt may apply it again. */
-    static Request propose(String command, String idempotencyKey) {
-        Request request = new Request("/v1/propose", "", command);
+    /** Returns a write. If the idempotency key is null, each attempt may apply it again. The wait may be null. */
+    static Request propose(String command, String idempotencyKey, Duration wait) {
+        Request request = new Request("/v1/propose", wait == null ? "" : "wait=" + formatDuration(wait), command);
         request.idempotencyKey = idempotencyKey;
         return request;
     }
@@ -143,9 +143,13 @@ final class Request {
             joined.add("min_index=" + cluster.index());
         }
         if (sendsTimeout) {
-            joined.add("timeout=" + Math.max(timeout.toMillis(), 1) + "ms");
+            joined.add("timeout=" + formatDuration(timeout));
         }
         return joined.toString();
+    }
+
+    private static String formatDuration(Duration duration) {
+        return Math.max(duration.toMillis(), 1) + "ms";
     }
 
     private static void appendHeader(StringBuilder head, String name, String value) {

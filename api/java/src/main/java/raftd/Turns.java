@@ -3,24 +3,32 @@ package raftd;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.function.Supplier;
+import java.util.function.Predicate;
 
-/** Lets the calls of one client that compete for a key go one at a time, so that they do not defeat each other. */
+/** Limits the calls of one client that compete for a key at once. */
 final class Turns {
+    private final int width; // The number of calls that have a turn at each key.
     private final Map<String, Line> lines = new HashMap<>(); // Guarded by this.
 
-    /** The calls that have or await the turn at one key. */
-    private static final class Line {
-        private final CallQueue queue = new CallQueue(1);
+    /** The calls that have or await a turn at one key. */
+    private final class Line {
+        private final CallQueue queue = new CallQueue(width);
         private int calls;
     }
 
-    /** Runs an action in its turn at a key, and returns its result. If the wait ends earlier, runs it out of turn. */
-    <T> T runInTurn(String key, Scope scope, Duration wait, Supplier<T> action) {
+    Turns(int width) {
+        this.width = width;
+    }
+
+    /**
+     * Runs an action in its turn at a key, and returns its result. If the wait ends earlier, runs it out of turn. Its
+     * argument is whether it has the turn.
+     */
+    boolean runInTurn(String key, Scope scope, Duration wait, Predicate<Boolean> action) {
         Line line = join(key);
         boolean hasTurn = line.queue.enter(scope, wait);
         try {
-            return action.get();
+            return action.test(hasTurn);
         } finally {
             if (hasTurn) {
                 line.queue.leave();

@@ -46,7 +46,7 @@ final class Update<T> {
             }
             transport.scope().sleep(pause);
             // The function ahead may be stuck, or wait for this caller. So half of the time remains to go out of turn.
-            stored = turns.runInTurn(key, transport.scope(), deadline.remaining().dividedBy(2), this::tryOnce);
+            stored = turns.runInTurn(key, transport.scope(), deadline.remaining().dividedBy(2), inTurn -> tryOnce());
         }
         return value;
     }
