@@ -102,7 +102,8 @@ static bool find_condition(const struct api *api, struct json_span command, stru
                            struct key_condition *out_condition, struct problem *out_problem) {
     const struct machine_traits *traits = machine_traits_of(api->options.machine);
     if (traits->find_condition == nullptr) {
-        return problem_reject(out_problem, PROBLEM_BAD_REQUEST, "a command can wait only with --machine hashmap%s",
+        return problem_reject(out_problem, PROBLEM_BAD_REQUEST,
+                              "a command can wait, as a lock does, only with --machine hashmap%s",
                               api->options.kv_dialect != nullptr ? "; send wait to PUT or DELETE /v1/kv/KEY" : "");
     }
     if (!traits->find_condition(command, out_key, out_condition)) {

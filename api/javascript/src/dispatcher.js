@@ -50,7 +50,9 @@ export function postDirectly(url, { headers, body, signal }) {
     /** @type {Record<string, string>} Some firewalls require a user agent. */
     const fields = { "user-agent": "node", ...headers, "accept-encoding": "identity" };
     if (fields.host) delete fields.host; // `fetch` ignores it, too.
-    const options = { origin, path: pathname + search, method: "POST", headers: fields, body, allowH2: protocol === "https:" ? false : undefined };
+    const allowH2 = protocol === "https:" ? false : undefined;
+    // An interceptor of the application must not follow a redirect: that would send the write and its token elsewhere.
+    const options = { origin, path: pathname + search, method: "POST", headers: fields, body, allowH2, maxRedirections: 0 };
     findGlobalDispatcher(2).dispatch(options, new DirectResponse(signal, resolve, reject));
   });
 }

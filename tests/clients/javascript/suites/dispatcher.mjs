@@ -45,6 +45,16 @@ export const tests = {
     equal(await runProgram(urls, source), "/v1/query /v1/query");
   },
 
+  async "a call forbids the global dispatcher to follow redirects"({ urls }) {
+    const source = `
+      await db.put("k", 0);
+      const dispatcher = globalThis[Symbol.for("undici.globalDispatcher.2")];
+      const dispatch = dispatcher.dispatch.bind(dispatcher);
+      dispatcher.dispatch = (options, handler) => (console.log(options.maxRedirections), dispatch(options, handler));
+      await db.get("k");`;
+    equal(await runProgram(urls, source), "0");
+  },
+
   async "a global fetch may be replaced before the import"({ urls }) {
     const preload = `globalThis.fetch = async () => new Response('${SUCCESS}')`;
     const variables = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(preload).replaceAll("'", "%27")}` };
