@@ -45,9 +45,9 @@ for (const [key, value] of Object.entries({ small: "x".repeat(100), document }))
 
 /** @type {Record<string, Load>} */
 const loads = {
-  get: { callers: 64, calls: 50, call: (side) => side.get("small") },
+  get: { callers: 64, calls: 100, call: (side) => side.get("small") },
   read: { callers: 1, calls: 60, call: (side) => side.get("document") },
-  write: { callers: 1, calls: 40, call: (side) => side.put("document", document) },
+  write: { callers: 1, calls: 100, call: (side) => side.put("document", document) },
 };
 
 for await (const line of createInterface(process.stdin)) {
