@@ -11,6 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The longest wait at a node that has no space for another stream. It suffices to try a lock. */
+constexpr uint32_t SHORT_WAIT_MS = 250;
+
 struct waiting_write {
     struct request *request;
     struct api_write write; /* Owns a reference to the body. */
@@ -20,7 +23,8 @@ struct waiting_write {
     struct buffer *origin_buffer; /* Owned; has the origin's key. */
     struct node_waiter *waiter;   /* nullptr once it has left the queue. */
     uint64_t begun_ms;
-    bool is_stream; /* It counts as a stream. Otherwise the node has too many, and it takes only a key that is free. */
+    uint32_t wait_ms;
+    bool is_stream; /* It counts as a stream. */
     char key[];
 };
 
@@ -72,7 +76,7 @@ static void on_revoked(struct request *request, const struct problem *problem) {
 
 static uint32_t get_time_left_ms(const struct waiting_write *waiting) {
     const struct request *request = waiting->request;
-    const uint64_t until_ms = waiting->begun_ms + (waiting->is_stream ? request->parameters.poll_ms : 0);
+    const uint64_t until_ms = waiting->begun_ms + waiting->wait_ms;
     return until_ms > request->api->now_ms ? (uint32_t)(until_ms - request->api->now_ms) : 0;
 }
 
@@ -128,7 +132,7 @@ static void on_decided(void *context, const struct problem *problem) {
         propose(waiting, nullptr);
     } else if (problem->code == PROBLEM_CONDITION_FAILED) {
         struct problem rejection = *problem;
-        if (!waiting->is_stream) {
+        if (waiting->wait_ms < request->parameters.poll_ms) {
             problem_set(&rejection, PROBLEM_OVERLOADED, false, "too many watches and waiting writes are open at once");
         }
         leave_queue(waiting, false);
@@ -148,6 +152,7 @@ void waiting_write_begin(struct request *request, struct api_write write, const 
                                       .condition = *condition,
                                       .begun_ms = request->api->now_ms,
                                       .is_stream = http_reserve_stream(request)};
+    waiting->wait_ms = waiting->is_stream ? request->parameters.poll_ms : MIN(request->parameters.poll_ms, SHORT_WAIT_MS);
     waiting->condition.awaited.key.data = memcpy(waiting->key, key.data, key.size);
     struct json_span no_command = {"", 0}; /* The origin's buffer would otherwise have a copy. */
     waiting->origin_buffer = ownership_build_origin(request, write.body, &no_command, &waiting->origin);

@@ -187,6 +187,7 @@ class ConditionsTest(WaitCase):
         for number in range(16):
             self.enqueue(self.leader, f"worker-{number}")
         self.assert_problem(self.leader.ask("PUT", "/v1/kv/locks/a?wait=60s", "one too many", ABSENT), 429, "overloaded")
+        self.assert_problem(self.leader.ask("PUT", "/v1/kv/locks/a?wait=250ms", "only trying", ABSENT), 412, "condition_failed")
         self.assertEqual(self.leader.ask("PUT", "/v1/kv/locks/b?wait=60s", "free", ABSENT).status, 200)
 
 
