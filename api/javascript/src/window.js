@@ -8,6 +8,9 @@ const LARGE_WRITE_BYTES = 16 * 1024; // A write up to this size is not limited.
 const WINDOW_BYTES = 2 * 1024 * 1024;
 const SLOW_LINK_BYTES_PER_MS = 250; // An attempt gets the time that such a link needs for the writes in flight.
 
+/** @type {Uint8Array | undefined} Takes the bytes that are counted. A new buffer for each write would take five times as long. */
+let scratch;
+
 export function makeWindow() {
   return new Queues(() => WINDOW_BYTES);
 }
@@ -18,7 +21,8 @@ export function makeWindow() {
  */
 export function makePlace(body) {
   if (body.length * 3 <= LARGE_WRITE_BYTES) return undefined; // A code unit takes at most three bytes.
-  const size = Math.min(new TextEncoder().encode(body).length, WINDOW_BYTES / 2); // So any write fits, and none fills the window.
+  scratch ??= new Uint8Array(WINDOW_BYTES / 2); // No write counts for more. So any write fits, and none fills the window.
+  const size = new TextEncoder().encodeInto(body, scratch).written;
   return size > LARGE_WRITE_BYTES ? { name: "large writes", size } : undefined;
 }
 
