@@ -4,6 +4,7 @@
 #include "server/base/work.h"
 
 #include "access/access.h"
+#include "contenders.h"
 #include "copies.h"
 #include "etcd/etcd.h"
 #include "history/history.h"
@@ -56,6 +57,7 @@ static const char *const names[FAULT_COUNT] = {
     [FAULT_CLOCKS] = "clocks",
     [FAULT_TOKENS] = "tokens",
     [FAULT_HISTORY] = "history",
+    [FAULT_WAITERS] = "waiters",
 };
 
 static const char *const streams[STREAM_COUNT - FAULT_COUNT] = {
@@ -88,7 +90,7 @@ static void draw_rates(struct simulation *simulation) {
         [FAULT_LEVELS] = 10000,   [FAULT_QUOTA] = 1000,       [FAULT_RESERVATIONS] = 3000, [FAULT_STREAM] = 10000,
         [FAULT_BUSY] = 1000,      [FAULT_STAMPS] = 10000,     [FAULT_RETRIES] = 1000,      [FAULT_FIREWALL] = 100,
         [FAULT_NO_CONNECT] = 100, [FAULT_WRONG_URL] = 100,    [FAULT_VERSIONS] = 10000,    [FAULT_PROGRAM] = 1000,
-        [FAULT_CLOCKS] = 1000,    [FAULT_TOKENS] = 10000,     [FAULT_HISTORY] = 10000,
+        [FAULT_CLOCKS] = 1000,    [FAULT_TOKENS] = 10000,     [FAULT_HISTORY] = 10000,     [FAULT_WAITERS] = 10000,
     };
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         simulation->plan.rate[fault] = draw_rate(simulation, fault, most[fault]);
@@ -277,6 +279,9 @@ struct simulation *simulation_create(const struct simulation_options *options) {
     versions_draw(simulation);
     busy_draw(simulation);
     copies_create(simulation);
+    if (!extends_hashmap(options)) {
+        contenders_create(simulation);
+    }
     if (simulation->etcd == NULL) {
         watchers_begin(simulation);
     }
@@ -313,5 +318,6 @@ void simulation_destroy(struct simulation *simulation) {
     free(simulation->operations);
     watchers_free(simulation);
     copies_destroy(simulation);
+    free(simulation->contenders);
     free(simulation);
 }

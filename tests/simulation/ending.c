@@ -3,6 +3,7 @@
 #include "simulation.h"
 
 #include "access/access.h"
+#include "contenders.h"
 #include "copies.h"
 #include "etcd/etcd.h"
 #include "retries.h"
@@ -250,10 +251,15 @@ void ending_run(struct simulation *simulation) {
         CLUSTER_STUCK("the cluster does not come to rest: %s", why);
     }
     finish_clients(simulation);
+    contenders_finish(simulation);
     why = await_rest(simulation);
     if (why == NULL) {
         watchers_finish(simulation);
         copies_finish(simulation);
+        why = await_rest(simulation);
+    }
+    if (why == nullptr && simulation->contenders != nullptr) {
+        contenders_check_order(simulation);
         why = await_rest(simulation);
     }
     if (why == NULL && simulation->access != nullptr) {

@@ -88,6 +88,7 @@ enum fault {
     FAULT_CLOCKS,       /* The time of day jumps on the nodes of a service (service/timers.c), or of FAULT_HISTORY. */
     FAULT_TOKENS,       /* Requests with tokens, which are issued and revoked, and files that change (access/access.h). */
     FAULT_HISTORY,      /* Authors revert and purge keys, and nodes have small budgets for that (history/history.h). */
+    FAULT_WAITERS,      /* Clients wait in the queues of keys (contenders.h). */
     FAULT_COUNT
 };
 
@@ -269,6 +270,8 @@ struct simulation {
     uint64_t call_utc_ms[CLUSTER_MAX]; /* Each member's time of day when its last call of the state machine began. */
 
     struct history_sim *history; /* Owned; NULL unless the seed checks the history of keys. */
+
+    struct contenders *contenders; /* Owned; nullptr if the seed has no writes that wait. */
 
     bool had_quota; /* A node has had a quota, so leaders may have proposed compactions. */
 

@@ -1,6 +1,7 @@
 #include "verdict.h"
 
 #include "access/access.h"
+#include "contenders.h"
 #include "copies.h"
 #include "etcd/etcd.h"
 #include "history/history.h"
@@ -126,6 +127,7 @@ void simulation_step(struct simulation *simulation) {
     }
     holders_step(simulation);
     copies_step(simulation);
+    contenders_step(simulation);
     retries_step(simulation);
     cluster_run(simulation->cluster, draw(simulation, STREAM_TIME, simulation->plan.step_ms + 1));
 }
