@@ -74,13 +74,13 @@ func (l *lease) newCall(ctx context.Context, timeout time.Duration) call {
 }
 
 // create writes the key, and returns its version. Unless it may overwrite, it
-// returns 0 if the key exists, and still does after the call's wait. It repeats
-// an unsettled creation with its idempotency key, so that at most one can still
-// arrive.
+// returns 0 if the key exists, and still does after the call's wait. With a
+// wait, it repeats an unsettled creation with its idempotency key, so that at
+// most one can still arrive.
 func (l *lease) create(c call, overwrite bool) (modified uint64, err error) {
 	command := setCommand(l.key, l.value, l.ttl)
 	idempotencyKey := l.unsettled
-	if idempotencyKey == "" {
+	if idempotencyKey == "" || c.wait == 0 {
 		idempotencyKey, l.creationSent = randomID(), now()
 	}
 	if overwrite {

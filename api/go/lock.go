@@ -14,12 +14,13 @@ const (
 	// firstRound fits into the grace of an ordinary attempt.
 	firstRound = 250 * time.Millisecond
 
-	// roundPause follows a round that has ended early.
+	// roundPause follows a round that has ended early, and doubles with each
+	// further one.
 	roundPause = 50 * time.Millisecond
 
 	// maxWaiters is the number of a client's waiters for one lock that wait at
 	// the cluster. Each has a connection.
-	maxWaiters = 32
+	maxWaiters = 4
 )
 
 // Lock waits for a lock, and holds it until work returns or panics. The name is
@@ -59,7 +60,7 @@ func (c *Client) Lock(ctx context.Context, name string, work func(held context.C
 	}
 	defer c.pool.release()
 
-	a := acquisition{lease: l, scope: scope{ctx, c.closed}, wait: newBudget(wait), holder: "another client"}
+	a := acquisition{lease: l, scope: scope{ctx, c.closed}, wait: newBudget(wait)}
 	if err := a.run(); err != nil {
 		l.delete() // If this fails, too, the key expires.
 		return asRejection(err)
@@ -98,8 +99,10 @@ type acquisition struct {
 	scope scope
 	wait  budget
 
-	cluster *cluster // the cluster that has granted the lock
-	holder  string   // the value of the key at the last read
+	cluster   *cluster // the cluster that has granted the lock
+	checked   bool     // whether a read has found that the key is a lock
+	outage    error    // the error of the last round
+	earlyEnds int      // the number of consecutive rounds that have ended early
 }
 
 // run returns nil once the caller holds the lock. It waits in rounds, and keeps
@@ -111,11 +114,6 @@ func (a *acquisition) run() error {
 	}
 	if acquired, err := a.confirm(); acquired || err != nil {
 		return err
-	}
-	if a.wait.left() <= 0 {
-		if err := a.readHolder(a.client.timeout); err != nil {
-			return err
-		}
 	}
 	leave, _ := a.client.lockTurns.await(a.scope, a.key, a.wait.left())
 	defer leave()
@@ -129,7 +127,14 @@ func (a *acquisition) run() error {
 			return err
 		}
 	}
-	return newError(ErrLocked, "locked", "the lock %q is held by %s", a.key, a.holder)
+	if a.outage != nil {
+		return a.outage
+	}
+	holder, err := a.readHolder(a.client.newCall(a.scope.ctx))
+	if err != nil {
+		return err
+	}
+	return newError(ErrLocked, "locked", "the lock %q is held by %s", a.key, holder)
 }
 
 // try sets the fence if it creates the key, and otherwise clears it.
@@ -158,23 +163,33 @@ func (a *acquisition) waitRound(wait time.Duration) error {
 	round := newBudget(wait)
 	a.undoTimeout = firstAttemptTimeout // A wait ends quickly, even in an outage.
 	c := a.client.newCall(a.scope.ctx)
-	c.queue, c.wait, c.attemptTimeout = nil, wait, wait+firstAttemptTimeout
-	c.budget = newBudget(c.attemptTimeout)
-	err := a.try(c)
-	if err == nil && a.fence != 0 {
+	c.queue, c.budget = nil, newBudget(firstAttemptTimeout)
+	var err error
+	if !a.checked { // Only once, since the waiter can be passed over meanwhile.
+		_, err = a.readHolder(c)
+		a.checked = err == nil
+	}
+	if a.fence = 0; err == nil {
+		c.wait, c.attemptTimeout = wait, wait+firstAttemptTimeout
+		c.budget = newBudget(c.attemptTimeout)
+		err = a.try(c)
+	}
+	if a.outage = err; err == nil && a.fence != 0 {
 		return nil
 	}
-	if err == nil {
-		err = a.readHolder(firstAttemptTimeout)
+	if err != nil && !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknownOutcome) && !hasCode(err, "wrong_cluster") {
+		return err
 	}
-	a.scope.sleep(shorter(round.left(), roundPause))
+	if left := round.left(); left > 0 {
+		a.scope.sleep(shorter(left, double(roundPause, a.earlyEnds)))
+		a.earlyEnds++
+	} else {
+		a.earlyEnds = 0
+	}
 	if end := a.scope.err(); end != nil {
 		return end
 	}
-	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) || hasCode(err, "wrong_cluster") {
-		return nil
-	}
-	return err
+	return nil
 }
 
 // confirm reports whether the last try has acquired the lock. It renews an old
@@ -190,18 +205,15 @@ func (a *acquisition) confirm() (acquired bool, err error) {
 	return a.fence != 0, nil
 }
 
-// readHolder fails if the key is not a lock.
-func (a *acquisition) readHolder(timeout time.Duration) error {
-	c := a.client.newCall(a.scope.ctx)
-	c.budget = newBudget(timeout)
+// readHolder returns the value of the key. It fails if that is not a lock.
+func (a *acquisition) readHolder(c call) (string, error) {
 	var holder getResult
 	if _, err := c.query(getQuery(a.key), false, &holder); err != nil || !holder.Found {
-		return err
+		return "another client", err
 	}
 	if holder.Expires == nil {
-		return newError(ErrRejected, "not_a_lock",
+		return "", newError(ErrRejected, "not_a_lock",
 			"the key %q never expires, so it is not a lock; choose another name", a.key)
 	}
-	a.holder = string(holder.Value)
-	return nil
+	return string(holder.Value), nil
 }

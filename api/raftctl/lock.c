@@ -316,13 +316,15 @@ enum { TTL_MS = 10000, TTL_MIN_MS = 1000, RELEASE_TIMEOUT_MS = 1000 };
 /* A waiter keeps its place at the leader from one round to the next. A round ends before the first renewal is due. */
 constexpr uint32_t FIRST_ROUND_MS = 250;  /* It fits into an ordinary attempt. */
 constexpr uint32_t ROUND_MAX_MS = 2500;   /* A frozen node is noticed after a round. */
-constexpr uint32_t ROUND_SLACK_MS = 2000; /* The time for the response after a round, and for a check of the key. */
-constexpr uint32_t ROUND_PAUSE_MS = 50;   /* It follows a round that has ended early. */
+constexpr uint32_t ROUND_SLACK_MS = 2000; /* The time for the response after a round. */
+constexpr uint32_t ROUND_PAUSE_MS = 50;   /* It follows a round that has ended early, and then doubles. */
 
 struct lock {
     struct ctl *ctl;
     struct lease lease;
     uint64_t end_ms; /* When the wait for the lock is over. */
+    uint32_t pause_ms;
+    bool has_outage; /* The last round has failed, and the client's response has the reason. */
 };
 
 /* Waits for one round. An outage only ends the round. */
@@ -331,18 +333,17 @@ static enum lease_result wait_round(struct lock *lock, uint32_t wait_ms) {
     const uint64_t end_ms = lease_now_ms() + wait_ms;
     raftclient_set_timeout(client, wait_ms + ROUND_SLACK_MS);
     enum lease_result outcome = lease_acquire(&lock->lease, client, wait_ms, wait_ms + ROUND_SLACK_MS);
-    if (outcome == LEASE_TAKEN) {
-        raftclient_set_timeout(client, ROUND_SLACK_MS);
-        outcome = query_holder(&lock->lease, client);
+    lock->has_outage = outcome == LEASE_FAILED &&
+                       (client->answer.outcome != RAFTCLIENT_REJECTED || strcmp(client->answer.code, "wrong_cluster") == 0);
+    if (outcome != LEASE_TAKEN && !lock->has_outage) {
+        return outcome;
     }
-    if (outcome == LEASE_FAILED &&
-        (client->answer.outcome != RAFTCLIENT_REJECTED || strcmp(client->answer.code, "wrong_cluster") == 0)) {
-        outcome = LEASE_TAKEN;
+    const uint64_t now_ms = lease_now_ms();
+    if (now_ms < end_ms && !interrupt_is_pending()) {
+        poll(nullptr, 0, (int)MIN(end_ms - now_ms, lock->pause_ms));
     }
-    if (outcome == LEASE_TAKEN && lease_now_ms() + ROUND_PAUSE_MS < end_ms) {
-        poll(nullptr, 0, ROUND_PAUSE_MS);
-    }
-    return outcome;
+    lock->pause_ms = now_ms < end_ms ? MIN(2 * lock->pause_ms, ROUND_MAX_MS) : ROUND_PAUSE_MS;
+    return LEASE_TAKEN;
 }
 
 /* Renews a key that may be old: a retry reports success even if the key has expired since. */
@@ -373,7 +374,10 @@ static enum lease_result compete_for_lock(struct lock *lock) {
     for (uint64_t now_ms; outcome == LEASE_TAKEN && !interrupt_is_pending() && (now_ms = lease_now_ms()) < lock->end_ms;) {
         outcome = confirm_lock(lock, wait_round(lock, (uint32_t)MIN(lock->end_ms - now_ms, round_ms)));
     }
-    return outcome;
+    if (outcome != LEASE_TAKEN || lock->ctl->options->once) {
+        return outcome;
+    }
+    return lock->has_outage ? LEASE_FAILED : query_holder(lease, lock->ctl->client);
 }
 
 /* Releases the lock after a signal or a failure, because an attempt may have acquired it, or may still do so. */
@@ -416,7 +420,9 @@ static int acquire_lock(struct lock *lock) {
 int lock_run(struct ctl *ctl) {
     const struct options *options = ctl->options;
     const bool waits_forever = options->timeout_ms == 0 && !options->once;
-    struct lock lock = {.ctl = ctl, .end_ms = waits_forever ? UINT64_MAX : lease_now_ms() + options->timeout_ms};
+    struct lock lock = {.ctl = ctl,
+                        .pause_ms = ROUND_PAUSE_MS,
+                        .end_ms = waits_forever ? UINT64_MAX : lease_now_ms() + options->timeout_ms};
     uint32_t ttl_ms = options->ttl_ms != 0 ? options->ttl_ms : TTL_MS;
     if (options->argument_count != 1 || options->program == NULL || options->program[0] == NULL) {
         return ctl_wrong("lock takes a name, then -- and the command to run: raftctl lock NAME -- COMMAND");

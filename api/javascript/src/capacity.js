@@ -14,6 +14,7 @@ export const RECONNECTS_MAX = 16;
 export const RECONNECT_TURN_MS = 20;
 
 const CALLS_MAX = 32;
+const WAITERS_MAX = 4;
 const BROWSER_CONNECTIONS = 6; // A browser opens no more to one node.
 const BROWSER_STREAMS_MAX = 4;
 
@@ -31,7 +32,7 @@ export function getLargeWriteLimit() {
 
 /** Returns how many of a client's waiters for one lock may wait at the cluster. Each counts as a stream. */
 export function getWaiterLimit() {
-  return IS_BROWSER ? 1 : CALLS_MAX;
+  return IS_BROWSER ? 1 : WAITERS_MAX;
 }
 
 /**

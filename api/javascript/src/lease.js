@@ -47,15 +47,16 @@ export class Lease {
 
   /**
    * Returns the key's `modified`, or undefined if it exists, and still does after the wait at the leader.
-   * Repeats an unsettled creation with its idempotency key, so that at most one can still arrive.
+   * With a wait, repeats an unsettled creation with its idempotency key, so that at most one can still arrive.
    * @param {Options & {overwrite?: boolean}} options
    */
   async create({ overwrite, ...options }) {
     const set = makeSet(this.#key, this.#value, this.ttlMs);
     const command = overwrite ? set : { op: "txn", if: [{ key: this.#key, absent: true }], then: [set] };
     const earlier = this.#unsettled;
-    if (!earlier) this.#creationAgeMs = startStopwatch();
-    this.#unsettled = earlier ?? makeRandomId();
+    const repeated = options.conditionWaitMs === undefined ? undefined : earlier;
+    if (!repeated) this.#creationAgeMs = startStopwatch();
+    this.#unsettled = repeated ?? makeRandomId();
     let success;
     try {
       success = await this.#transport.write(command, { ...options, timeoutMs: this.timeoutMs, idempotencyKey: this.#unsettled });
@@ -93,6 +94,15 @@ export class Lease {
     return this.#released;
   }
 
+  /**
+   * Undoes a failed acquisition. Returns its error, or an unknown outcome if a creation may still arrive.
+   * @param {Rejected} error
+   */
+  async abandon(error) {
+    await this.release();
+    return this.#unsettled ? new UnknownOutcome(this.#unsettled, error) : error;
+  }
+
   async #deleteKey() {
     if (!this.#unsettled && !this.#mayOwnKey) return true;
     const key = this.#key;
@@ -107,6 +117,7 @@ export class Lease {
     try {
       // The deletion may overtake the creation. With the same idempotency key, the cluster rejects the later of the two.
       const { succeeded } = await (this.#unsettled ? send(this.#unsettled).catch(() => send()) : send());
+      this.#unsettled = undefined;
       return succeeded || this.ageMs() >= this.ttlMs; // The key may have expired during a slow release.
     } catch {
       return true; // The key expires by itself.

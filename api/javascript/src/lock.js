@@ -14,7 +14,7 @@ import { Scope, sleep } from "./scope.js";
 const ROUND = 1 / 4; // A fraction of the TTL.
 const ROUND_MAX_MS = 2500; // A frozen node is noticed after a round.
 const FIRST_ROUND_MS = 250; // It fits into the grace of an ordinary attempt.
-const ROUND_PAUSE_MS = 50; // It follows a round that has ended early.
+const ROUND_PAUSE_MS = 50; // It follows a round that has ended early, and doubles with each further one.
 
 const CLOCK_POLL_MS = 250; // Timers stand still while the machine is suspended.
 const LOST_AFTER = 4 / 5; // A fraction of the TTL.
@@ -28,7 +28,13 @@ export class Lock {
   #key;
   #lease;
   #waitMs;
+  /** That of the cluster that got the last round. */
   #sameCluster;
+  /** A read has found that the key is a lock. */
+  #isChecked = false;
+  /** @type {Error | undefined} The error of the last round. */
+  #outage;
+  #pauseMs = ROUND_PAUSE_MS;
   /** Aborts when the lock is lost or released. */
   #held;
   /** Aborts with `#held`, and with the caller's signal. */
@@ -42,7 +48,7 @@ export class Lock {
     this.#lease = new Lease(transport, key, holder, { ttlMs, timeoutMs });
     this.#waitMs = checkDuration("waitMs", waitMs, 0);
     this.#sameCluster = transport.sameCluster;
-    this.#held = new Scope(transport.closed, this.#sameCluster);
+    this.#held = new Scope(transport.closed);
     this.#wanted = new Scope(this.#held.signal, signal);
   }
 
@@ -52,7 +58,9 @@ export class Lock {
    */
   async run(block) {
     try {
-      const fence = await this.#acquire();
+      const fence = await this.#acquire().catch(async (error) => {
+        throw error instanceof Conflict || error instanceof Unavailable ? await this.#lease.abandon(error) : error;
+      });
       this.#wanted.signal.throwIfAborted();
       this.#throwIfLost();
       this.#keepRenewing(fence).catch((error) => this.#held.abort(error));
@@ -97,7 +105,6 @@ export class Lock {
     const { signal } = this.#wanted;
     let fence = await this.#confirm(await this.#waitFirstRound());
     if (fence !== undefined) return fence;
-    if (getLeftMs() <= 0) await this.#checkKey(this.#lease.timeoutMs);
 
     const ticket = { name: this.#key };
     try {
@@ -108,6 +115,8 @@ export class Lock {
     } finally {
       this.#transport.waiters.leave(ticket);
     }
+    if (this.#outage) throw this.#outage;
+    await this.#checkKey({ timeoutMs: this.#lease.timeoutMs });
     throw new Conflict("locked", `the lock "${this.#key}" has another holder`);
   }
 
@@ -130,19 +139,27 @@ export class Lock {
   async #waitRound(waitMs) {
     const elapsedMs = startStopwatch();
     const round = new Scope(this.#wanted.signal);
-    const retry = new Retry(this.#transport.nodes, waitMs + FIRST_ATTEMPT_MS, waitMs + FIRST_ATTEMPT_MS);
     this.#lease.undoTimeoutMs = FIRST_ATTEMPT_MS; // A wait ends quickly, even in an outage.
+    this.#sameCluster = this.#transport.sameCluster;
+    this.#outage = undefined;
     try {
       reserveStream(round.signal);
+      // Only once, since the waiter can be passed over meanwhile.
+      if (!this.#isChecked) await this.#checkKey({ timeoutMs: FIRST_ATTEMPT_MS, role: "wait" });
+      this.#isChecked = true;
+      const retry = new Retry(this.#transport.nodes, waitMs + FIRST_ATTEMPT_MS, waitMs + FIRST_ATTEMPT_MS);
       const fence = await this.#lease.create({ signal: round.signal, role: "wait", retry, conditionWaitMs: waitMs });
       if (fence !== undefined) return fence;
-      await this.#checkKey(FIRST_ATTEMPT_MS);
     } catch (error) {
-      if (!(error instanceof Unavailable || error instanceof UnknownOutcome)) throw error;
+      const isOutage = error instanceof Unavailable || error instanceof UnknownOutcome;
+      if (!(isOutage || (error instanceof Rejected && error.code === "wrong_cluster"))) throw error;
+      this.#outage = error;
     } finally {
       round.abort("the round is over");
     }
-    await sleep(Math.min(waitMs - elapsedMs(), ROUND_PAUSE_MS), this.#wanted.signal);
+    const leftMs = waitMs - elapsedMs();
+    if (leftMs > 0) await sleep(Math.min(leftMs, this.#pauseMs), this.#wanted.signal);
+    this.#pauseMs = leftMs > 0 ? 2 * this.#pauseMs : ROUND_PAUSE_MS;
     return undefined;
   }
 
@@ -160,9 +177,9 @@ export class Lock {
     return fence;
   }
 
-  /** @param {number} timeoutMs */
-  async #checkKey(timeoutMs) {
-    const { result } = await this.#transport.read({ op: "get", key: this.#key, meta: true }, { timeoutMs, signal: this.#wanted.signal });
+  /** @param {import("./transport.js").Options} options */
+  async #checkKey(options) {
+    const { result } = await this.#transport.read({ op: "get", key: this.#key, meta: true }, { ...options, signal: this.#wanted.signal });
     if (result.found && result.expires_ms === undefined) throw new Rejected("not_a_lock", `the key "${this.#key}" exists and does not expire`);
   }
 
@@ -194,6 +211,7 @@ export class Lock {
   }
 
   #checkClock() {
+    if (this.#sameCluster.aborted) this.#held.abort(REPLACED);
     if (this.#lease.ageMs() < this.#lease.ttlMs * LOST_AFTER) return;
     const cause = this.#lease.renewal?.cause;
     this.#held.abort(`it was not renewed in time${cause ? `: ${cause.message}` : ""}`);

@@ -65,16 +65,17 @@ class Lease(ABC):
                           retry: Retry | None = None) -> int | None:
         """Returns the key's `modified`, or None if it exists, and still does after the `wait` at the leader.
 
-        Repeats an unsettled creation with its idempotency key, so that at most one can still arrive.
+        With a wait, repeats an unsettled creation with its idempotency key, so that at most one can still arrive.
         """
         create = {"op": "set", "key": self.key, "value": self._value, **encode_ttl(self._ttl)}
         command = create if overwrite else {"op": "txn", "if": [{"key": self.key, "absent": True}], "then": [create]}
         earlier = self._unsettled
-        request = build_write(command, earlier, queue)
+        repeated = None if wait is None else earlier
+        request = build_write(command, repeated, queue)
         if wait is not None:
             request = replace(request, parameters={"wait": f"{max(math.ceil(wait * 1000), 1)}ms"})
         scope.raise_if_cancelled()
-        if not earlier:
+        if not repeated:
             self._creation_sent = read_clock()
         self._unsettled = request.headers["Idempotency-Key"]  # It stays if the call is interrupted, or its outcome is unknown.
         try:
@@ -122,6 +123,7 @@ class Lease(ABC):
 
         async def send(idempotency_key: str | None) -> bool:
             response = await self._transport.call(build_write(command, idempotency_key, "releases"), retry, Scope())
+            self._unsettled = None
             return bool(response.result["succeeded"])
 
         if self._unsettled:

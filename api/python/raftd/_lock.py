@@ -7,21 +7,23 @@ import secrets
 import socket
 import threading
 import time
+from dataclasses import replace
 from typing import Literal
 
+from ._arguments import encode_json
 from ._commands import build_get
 from ._errors import Conflict, LockLost, RaftdError, Rejected, Unavailable, UnknownOutcome
 from ._lease import RENEW_AFTER, Lease
 from ._queue import Ticket
 from ._retry import FIRST_TIMEOUT, Retry
 from ._runtime import run_blocking
-from ._transport import Transport
+from ._transport import Queue, Transport, build_read
 
 # A waiter keeps its place at the leader from one round to the next. A round is shorter than RENEW_AFTER, so the new key needs no renewal.
 ROUND = 1 / 4  # A fraction of the time to live.
 MAX_ROUND = 2.5  # Seconds. A frozen node is noticed after a round.
 FIRST_ROUND = 0.25  # Seconds. It fits into the grace of an ordinary attempt.
-ROUND_PAUSE = 0.05  # Seconds. It follows a round that has ended early.
+ROUND_PAUSE = 0.05  # Seconds. It follows a round that has ended early, and doubles with each further one.
 
 LOST_AFTER = 4 / 5  # A fraction of the time to live.
 POLL_INTERVAL = 0.05  # Seconds. Timeouts stand still while the machine is suspended.
@@ -36,14 +38,21 @@ class LockLease(Lease):
     def __init__(self, transport: Transport, name: str, ttl: float, timeout: float) -> None:
         super().__init__(transport, name, {"host": socket.gethostname(), "pid": os.getpid(), "id": secrets.token_hex(16)}, ttl, timeout)
         self.fence = 0
-        self._holder: object = "another client"  # The value of the key at the last read.
+        self._is_checked = False  # True once a read has found that the key is a lock.
+        self._outage: RaftdError | None = None  # The error of the last round.
+        self._pause = ROUND_PAUSE
         self._cluster = transport.cluster
         self._entered = threading.Lock()
         self._held_until_release = False
         self._reason = "this process has given it up, or closed its client"  # Applies unless `_lose` ends the renewals.
 
     async def acquire(self, wait: float) -> None:
-        await self._start(self._compete(time.monotonic() + wait))
+        try:
+            await self._start(self._compete(time.monotonic() + wait))
+        except (Conflict, Unavailable) as error:
+            if self._unsettled:  # The cleanup has failed, too.
+                raise UnknownOutcome(self._unsettled, str(error)) from None
+            raise
 
     def is_lost(self) -> bool:
         """Reads the clock, so it is right even if the renewals are stuck, or the process was frozen."""
@@ -101,30 +110,32 @@ class LockLease(Lease):
                 fence = await self._create_key(scope, wait=0)
         if await self._confirm(fence):
             return
-        if time.monotonic() >= deadline:
-            await self._read_holder(self._timeout)
         with Ticket(self._transport.waiters, self.key) as ticket:
             while await ticket.wait(deadline - time.monotonic(), scope) and (left := deadline - time.monotonic()) > 0:
                 if await self._confirm(await self._wait_round(min(left, self._ttl * ROUND, MAX_ROUND))):
                     return
-        raise Conflict("locked", f"the lock {self.key!r} is held by {self._holder}")
+        raise self._outage or Conflict("locked", f"the lock {self.key!r} is held by {await self._read_holder(self._timeout, 'calls')}")
 
     async def _wait_round(self, wait: float) -> int | None:
         """Returns the fence if the waiter's turn has come. An outage only ends the round."""
         transport, end = self._transport, time.monotonic() + wait
         self._cluster = transport.cluster
         self._undo_timeout = FIRST_TIMEOUT  # A wait ends quickly, even in an outage.
+        self._outage = None
         try:
+            if not self._is_checked:  # Only once, since the waiter can be passed over meanwhile.
+                await self._read_holder(FIRST_TIMEOUT, None)
+                self._is_checked = True
             retry = Retry(transport.rotation, wait + FIRST_TIMEOUT, wait + FIRST_TIMEOUT)
             if (fence := await self._create_key(transport.scope, queue=None, wait=wait, retry=retry)) is not None:
                 return fence
-            await self._read_holder(FIRST_TIMEOUT)
-        except (Unavailable, UnknownOutcome):
-            pass
-        except Rejected as error:
-            if error.code != "wrong_cluster":
+        except (Rejected, UnknownOutcome) as error:
+            if not isinstance(error, (Unavailable, UnknownOutcome)) and error.code != "wrong_cluster":
                 raise
-        await transport.runtime.back_off(min(end - time.monotonic(), ROUND_PAUSE), transport.scope)
+            self._outage = error
+        left = end - time.monotonic()
+        await transport.runtime.back_off(min(left, self._pause), transport.scope)
+        self._pause = min(2 * self._pause, MAX_ROUND) if left > 0 else ROUND_PAUSE
         return None
 
     async def _confirm(self, fence: int | None) -> bool:
@@ -138,11 +149,12 @@ class LockLease(Lease):
                 return False
         return True
 
-    async def _read_holder(self, timeout: float) -> None:
-        other = (await self._transport.query(build_get(self.key), timeout)).result
+    async def _read_holder(self, timeout: float, queue: Queue) -> object:
+        request = replace(build_read("/v1/query", encode_json(build_get(self.key)), "linearizable"), queue=queue)
+        other = (await self._transport.call(request, Retry(self._transport.rotation, timeout), self._transport.scope)).result
         if other["found"] and "expires_ms" not in other:
             raise Rejected("not_a_lock", f"the key {self.key!r} never expires, so it is not a lock; choose another name")
-        self._holder = other.get("value", "another client")
+        return other.get("value", "another client")
 
     async def _keep_renewing(self) -> None:
         try:

@@ -34,6 +34,7 @@ from ._window import LARGE_WRITE, WINDOW, Place
 # may wait for a slow link. Renewals have none.
 Queue: TypeAlias = Literal["calls", "large writes", "stale reads", "releases", None]
 MAX_CALLS = 32  # Calls of each queue that are in progress at once.
+MAX_WAITERS = 4  # Waiters for each lock that wait at the cluster. Each has a connection.
 
 # On a slow link, a queue drains too slowly for its calls' timeouts. So a call that has waited for this share of its timeout moves
 # to a wider queue. With its hedge, a call has two sockets, and those of both queues must fit into the usual 1,024 descriptors.
@@ -121,7 +122,7 @@ class Transport:
         self.monitor = Monitor(runtime, nodes, self._probe)
         self.pool = Pool(runtime, nodes)
         self.contenders = Queues(runtime, 1)  # Updates that have met a conflict, by their keys.
-        self.waiters = Queues(runtime, MAX_CALLS)  # The waiters of each lock, which have a connection each.
+        self.waiters = Queues(runtime, MAX_WAITERS)  # By the names of their locks.
         self.last_reads: dict[bytes, SharedRead] = {}  # Those of `wait_for`, by their queries.
         self._calls = Queues(runtime, MAX_CALLS)
         self._overflow = Queues(runtime, MAX_OVERFLOW)

@@ -75,12 +75,16 @@ class Acquisition(LeaseScenario):
             self.fails(self.db.start("lock", key="l", **options), "Rejected", "not_a_lock")
         self.assertEqual(self.read("l"), "data")
 
-    def test_key_that_becomes_permanent_ends_the_wait(self) -> None:
-        self.write({"op": "set", "key": "l", "value": "holder", "ttl_ms": PATIENT_MS})
-        waiter = self.start_waiter(self.db, 4000)
-        self.wait_requests(CREATION, 3)
-        self.write({"op": "set", "key": "l", "value": "data"})
-        self.fails(waiter, "Rejected", "not_a_lock")
+    def test_wait_that_ends_in_an_outage_names_it(self) -> None:
+        holder = self.lock_elsewhere()
+        self.rig.fault(match=CREATION)
+        self.rig.fault(match=CREATION, cut_after=0, forward=False)
+        self.rig.fault(**problem(503, "no_leader", match="/v1/propose", times=None))
+        failure = self.db.start("lock", key="l", wait_ms=4000).failure()
+        assert failure is not None
+        self.assertEqual(failure.kind, "UnknownOutcome" if UNSETTLED == "UnknownOutcome" else "Unavailable")
+        self.assertIn("no_leader", failure.message)
+        holder.call("close")
 
     def test_release_before_any_request_of_a_waiter_is_not_missed(self) -> None:
         for passed in range(3):
@@ -117,11 +121,11 @@ class Acquisition(LeaseScenario):
         self.assertEqual(len({request["headers"]["idempotency-key"] for request in self.rig.requests(CREATION)}), 1, "none was settled")
         waiter.call("close")
 
-    def test_waiter_pauses_if_the_node_does_not_wait(self) -> None:
+    def test_waiter_pauses_ever_longer_if_the_node_does_not_wait(self) -> None:
         self.rig.fault(match=CREATION, times=5, forward=False, status=200, body={"index": 1, "term": 1, "result": {"succeeded": False}})
         self.lock().call("close")
         pauses = [later["time"] - earlier["time"] for earlier, later in itertools.pairwise(self.rig.requests(ROUND))]
-        self.assertGreater(min(pauses), 0.04)
+        self.assertEqual([pause > least for pause, least in zip(pauses, (0.04, 0.09, 0.19, 0.39))], [True] * 4, pauses)
 
     def test_handover_takes_two_entries_with_few_and_with_many_waiters(self) -> None:
         for clients, each in (1, 2), (2, 40):
@@ -139,17 +143,19 @@ class Acquisition(LeaseScenario):
             self.assertEqual({later - earlier for earlier, later in itertools.pairwise(fences)}, {2})
 
     def test_crowd_of_waiters_leaves_connections_for_other_calls(self) -> None:
-        holder = self.lock()
-        self.rig.fault(match=ROUND, hold=True, times=None)
+        holder = self.lock_elsewhere()
+        self.rig.fault(match=ROUND, hold=True, forward=False, times=None)
         waiters = [self.start_waiter(self.db) for _ in range(150)]
-        self.wait_contenders(1 + len(waiters))
-        self.wait_requests(ROUND, 32)
+        self.wait_contenders(len(waiters))
+        self.wait_requests(ROUND, 4)
         self.fails(self.db.start("lock", key="l", wait_ms=200), "Conflict", "locked")
         self.lock("other").call("close")
         self.assertEqual(self.db.call("add", key="n"), 1)
+        self.assertEqual(len({request["body"] for request in self.rig.requests(ROUND)}), 4)
+        self.db.call("close")
+        for waiter in waiters:
+            self.assertIn("closed", str(waiter.failure()))
         holder.call("close")
-        self.assertEqual(len({request["body"] for request in self.rig.requests(ROUND)}), 32)
-        self.rig.clear()
 
     def test_round_that_arrives_after_the_end_of_its_wait_has_no_effect(self) -> None:
         holder = self.lock_elsewhere()

@@ -141,9 +141,8 @@ final class ElectionTest extends ClientTestCase {
         db.elect(name, ttl(Duration.ofSeconds(2)));
         await("the first warning", () -> warnings.get() == 1);
         direct.put(name, "another holder", LONG_TTL);
-        int reads = rig.requests("\"get\"").size();
-        rig.awaitRequests("\"get\"", reads + 2); // The first of these has found the holder.
-        direct.put(name, "never expires");
+        rig.awaitRequests(CREATION, rig.requests(CREATION).size() + 4); // A whole round has found the holder.
+        rig.inject(reject(401, "unauthorized"));
         await("the second warning", () -> warnings.get() == 2);
     }
 

@@ -18,7 +18,7 @@ import java.util.OptionalLong;
  */
 final class Acquisition {
     /** The number of a client's waiters for one lock that wait at the cluster. Each has a connection. */
-    static final int MAX_WAITERS = 32;
+    static final int MAX_WAITERS = 4;
 
     private static final Duration FIRST_ROUND = Duration.ofMillis(250); // It fits into the grace of an attempt.
     private static final Duration MAX_ROUND = Duration.ofMillis(2500); // A frozen node is noticed after a round.
@@ -31,6 +31,9 @@ final class Acquisition {
     private final Deadline deadline;
     private ClusterView cluster; // The one that has granted the lock.
     private long fence;
+    private boolean isChecked; // Whether a read has found that the key is a lock.
+    private RaftdException outage; // The error of the last round, or null.
+    private Duration pause = ROUND_PAUSE; // It doubles with each consecutive round that ends early.
 
     /** Checks the arguments, and sends nothing. The scope ends the wait, and later the lock. */
     Acquisition(Transport transport, Scope scope, String name, Duration wait, Options options) {
@@ -89,13 +92,7 @@ final class Acquisition {
     private boolean waitFirstRound(boolean mayWait) {
         Call call = newCall(lease.timeout());
         Duration wait = Durations.min(deadline.remaining(), Durations.min(lease.timeout().dividedBy(4), FIRST_ROUND));
-        if (confirm(mayWait ? create(call.withoutQueue(), wait) : create(call, Duration.ZERO))) {
-            return true;
-        }
-        if (deadline.hasPassed()) {
-            checkKey(lease.timeout());
-        }
-        return false;
+        return confirm(mayWait ? create(call.withoutQueue(), wait) : create(call, Duration.ZERO));
     }
 
     /** A round is shorter than the renewal interval, so the new key needs no renewal. */
@@ -106,6 +103,12 @@ final class Acquisition {
                 return true;
             }
         }
+        if (outage != null) {
+            throw outage;
+        }
+        if (!isChecked) {
+            checkKey(newCall(lease.timeout()));
+        }
         return false;
     }
 
@@ -114,12 +117,15 @@ final class Acquisition {
         Deadline end = Deadline.after(wait);
         Duration timeout = wait.plus(Retry.FIRST_ATTEMPT_TIMEOUT);
         lease.setUndoTimeout(Retry.FIRST_ATTEMPT_TIMEOUT); // A wait ends quickly, even in an outage.
+        outage = null;
         try {
+            if (!isChecked) { // Only once, since the waiter can be passed over meanwhile.
+                checkKey(newCall(Retry.FIRST_ATTEMPT_TIMEOUT).withoutQueue());
+            }
             OptionalLong version = create(newCall(timeout).withoutQueue().withAttemptTimeout(timeout), wait);
             if (version.isPresent()) {
                 return version;
             }
-            checkKey(Retry.FIRST_ATTEMPT_TIMEOUT);
             log.recordSuccess();
         } catch (RaftdException e) {
             if (scope.shouldStop()) {
@@ -129,9 +135,12 @@ final class Acquisition {
             if (!isOutage && !e.code().equals("wrong_cluster")) {
                 throw e;
             }
+            outage = e;
             log.recordFailure(e.getMessage());
         }
-        scope.sleep(Durations.min(end.remaining(), ROUND_PAUSE));
+        Duration left = end.remaining();
+        scope.sleep(Durations.min(left, pause));
+        pause = Durations.isPositive(left) ? Durations.min(pause.multipliedBy(2), MAX_ROUND) : ROUND_PAUSE;
         return OptionalLong.empty();
     }
 
@@ -160,11 +169,12 @@ final class Acquisition {
     }
 
     /** Throws if the key is not a lock. */
-    private void checkKey(Duration timeout) {
-        if (Keys.read(newCall(timeout), lease.key(), false).filter(found -> !found.expires()).isPresent()) {
+    private void checkKey(Call call) {
+        if (Keys.read(call, lease.key(), false).filter(found -> !found.expires()).isPresent()) {
             String detail = "the key " + JsonWriter.quote(lease.key()) + " never expires, so it is not a lock";
             throw new RejectedException("not_a_lock", 0, detail + "; choose another name", null);
         }
+        isChecked = true;
     }
 
     private Call newCall(Duration timeout) {

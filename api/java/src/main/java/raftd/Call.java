@@ -83,6 +83,10 @@ final class Call {
         return this;
     }
 
+    boolean hasWait() {
+        return wait != null;
+    }
+
     /** Applies a command once. */
     Response propose(Object command, String idempotencyKey) {
         Request request = Request.propose(JsonWriter.encode(command, transport.codec()), idempotencyKey, wait);

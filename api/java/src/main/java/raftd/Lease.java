@@ -87,11 +87,12 @@ final class Lease {
         undoTimeout = duration;
     }
 
-    /** Repeats an unsettled creation with its idempotency key, so that at most one can still arrive. */
+    /** With a wait, repeats an unsettled creation with its idempotency key, so that at most one can still arrive. */
     private OptionalLong create(Call call, boolean overwrites) {
         Map<String, Object> command = Operations.set(key, value, ttl);
-        String idempotencyKey = unsettled == null ? Call.newUniqueId() : unsettled;
-        if (unsettled == null) {
+        boolean repeats = unsettled != null && call.hasWait();
+        String idempotencyKey = repeats ? unsettled : Call.newUniqueId();
+        if (!repeats) {
             creationSent = Stopwatch.start();
         }
         try {
