@@ -86,7 +86,9 @@ void state_repair_on_response(struct node *node, raft_node_id from, raft_round r
     state_votes_concede(&repair->judged, configuration, from, response->diverged);
     state_votes_concede(&repair->judged, configuration, node->options.id, fitness_has_diverged(&node->fitness));
     state_votes_note(&repair->judged, configuration, from, response->state_hash);
-    if (own.index == response->state_hash.index || state_hash_at(&node->applier.hash, response->state_hash.index, &own)) {
+    /* While the node is busy, the chain may already have a part of the next entry. */
+    const bool is_current = own.index == response->state_hash.index && !node_is_busy(node);
+    if (is_current || state_hash_at(&node->applier.hash, response->state_hash.index, &own)) {
         state_votes_note(&repair->judged, configuration, node->options.id, own);
     }
 }
