@@ -136,6 +136,32 @@ final class JsonTest {
         }
     }
 
+    @Test
+    void bytesHaveNoControlCharacterAtAnyOffsetOfAString() {
+        for (int offset = 0; offset < 40; offset++) {
+            for (char c = 0; c <= '!'; c++) {
+                String text = "\"" + "a".repeat(offset) + c + "\u00e9\"";
+                byte[] bytes = ParserInputs.utf8(text);
+                if (c < ' ') {
+                    assertThrows(IllegalArgumentException.class, () -> Json.parse(bytes, null), text);
+                } else {
+                    assertEquals(text, Json.parse(bytes, null).text());
+                }
+            }
+        }
+    }
+
+    @Test
+    void escapesAreCheckedAfterLongRunsOfPlainCharacters() {
+        String run = "a".repeat(100);
+        String open = "[\"" + run + "\",\"" + run + "\\\"" + run + "\\\\\",\"" + run;
+        assertEquals(List.of(run, run + "\"" + run + "\\", run),
+                Json.parse(ParserInputs.utf8(open + "\"]"), null).decode(List.class));
+        for (String rest : List.of("", "]", "\\", "\\\"]", "\\x\"]", "\\u12\"]")) {
+            assertThrows(IllegalArgumentException.class, () -> Json.parse(ParserInputs.utf8(open + rest), null), rest);
+        }
+    }
+
     private static void assertInvalid(String text, String message) {
         Exception e = assertThrows(IllegalArgumentException.class, () -> Json.parse(text), text);
         assertEquals("invalid JSON at offset " + message, e.getMessage());

@@ -47,7 +47,7 @@ public final class Json {
         // A node's response ends with a line break. Dropping it from the text instead would copy all the rest.
         int length = utf8.length > 0 && utf8[utf8.length - 1] == '\n' ? utf8.length - 1 : utf8.length;
         try {
-            return parse(Utf8.decode(utf8, length), codec);
+            return new Json(JsonScanner.validate(utf8, length), codec);
         } catch (CharacterCodingException e) {
             throw new IllegalArgumentException("invalid JSON: the text is not UTF-8", e);
         }

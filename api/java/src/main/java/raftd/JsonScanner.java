@@ -1,5 +1,6 @@
 package raftd;
 
+import java.nio.charset.CharacterCodingException;
 import java.util.BitSet;
 import java.util.HexFormat;
 
@@ -16,16 +17,26 @@ final class JsonScanner {
 
     private enum State { BEFORE_VALUE, AFTER_OPENING, AFTER_VALUE }
 
+    /** What is known of a text before it is scanned. */
+    private enum Known {
+        NOTHING,
+        /** It has no control character and no half of a surrogate pair, so only escapes need a check in its strings. */
+        PRINTABLE,
+        /** It has passed validation, so strings and nested values need only be skipped. */
+        VALID
+    }
+
     private static final int END_OF_TEXT = -1;
     private static final int HEX_DIGITS = 4;
+    /** Up to this many characters, a loop is faster than a search. */
+    private static final int SHORT_RUN = 16;
 
     /** The letters that can follow a backslash, except {@code u}, and the characters that they stand for. */
     private static final String ESCAPE_LETTERS = "\"\\/bfnrt";
     private static final String ESCAPED_CHARACTERS = "\"\\/\b\f\n\r\t";
 
     private final String text;
-    /** Whether the text has passed validation, so that strings and nested values need only be skipped. */
-    private final boolean isValid;
+    private final Known known;
     /** For each open level, whether it is an object. */
     private final BitSet objects = new BitSet();
     private State state = State.BEFORE_VALUE;
@@ -33,20 +44,33 @@ final class JsonScanner {
     private int position;
     private int start;
     private int end;
+    /** The results of the last searches. They are kept so that no part of the text is searched twice. */
+    private int nextQuote;
+    private int nextBackslash;
 
-    private JsonScanner(String text, boolean isValid) {
+    private JsonScanner(String text, Known known) {
         this.text = text;
-        this.isValid = isValid;
+        this.known = known;
     }
 
     /** Returns a scanner for a text that {@link #validate} has accepted, or for a value in it. */
     static JsonScanner ofValid(String text) {
-        return new JsonScanner(text, true);
+        return new JsonScanner(text, Known.VALID);
     }
 
     /** Validates a text, and returns it without the white space around its value. */
     static String validate(String text) {
-        JsonScanner scanner = new JsonScanner(text, false);
+        return validate(text, Known.NOTHING);
+    }
+
+    /** Like {@link #validate(String)}, for the first {@code length} bytes of a text in UTF-8. */
+    static String validate(byte[] utf8, int length) throws CharacterCodingException {
+        Known known = Utf8.hasControlCharacter(utf8, length) ? Known.NOTHING : Known.PRINTABLE;
+        return validate(Utf8.decode(utf8, length), known);
+    }
+
+    private static String validate(String text, Known known) {
+        JsonScanner scanner = new JsonScanner(text, known);
         scanner.nextValue();
         String value = scanner.token();
         scanner.next();
@@ -105,7 +129,7 @@ final class JsonScanner {
         int level = depth;
         Token first = next();
         int firstStart = start;
-        if (isValid && depth > level) {
+        if (known == Known.VALID && depth > level) {
             skipToClosingBracket();
         }
         while (depth > level) {
@@ -251,7 +275,7 @@ final class JsonScanner {
     }
 
     private Token scanString() {
-        if (isValid) {
+        if (known == Known.VALID) {
             position = findClosingQuote(position) + 1;
             return Token.STRING;
         }
@@ -279,9 +303,29 @@ final class JsonScanner {
                 position = at;
                 return c;
             }
+            if (at - position == SHORT_RUN && known == Known.PRINTABLE) {
+                return skipToQuoteOrBackslash();
+            }
         }
         position = text.length();
         return END_OF_TEXT;
+    }
+
+    private int skipToQuoteOrBackslash() {
+        if (nextQuote < position) {
+            nextQuote = search('"');
+        }
+        if (nextBackslash < position) {
+            nextBackslash = search('\\');
+        }
+        position = Math.min(nextQuote, nextBackslash);
+        return peek();
+    }
+
+    /** Returns the next offset of a character, or else the length of the text. */
+    private int search(char c) {
+        int offset = text.indexOf(c, position);
+        return offset < 0 ? text.length() : offset;
     }
 
     private void scanEscape() {
