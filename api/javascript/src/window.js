@@ -22,7 +22,7 @@ export function makeWindow() {
 export function makePlace(body) {
   if (body.length * 3 <= LARGE_WRITE_BYTES) return undefined; // A code unit takes at most three bytes.
   scratch ??= new Uint8Array(WINDOW_BYTES / 2); // No write counts for more. So any write fits, and none fills the window.
-  const size = new TextEncoder().encodeInto(body, scratch).written;
+  const size = /** @type {number} */ (new TextEncoder().encodeInto(body, scratch).written);
   return size > LARGE_WRITE_BYTES ? { name: "large writes", size } : undefined;
 }
 
