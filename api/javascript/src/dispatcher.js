@@ -6,12 +6,15 @@ import { loadNodeModule } from "./platform.js";
 
 /** @typedef {{headers: Record<string, string>, body?: string | undefined, signal: AbortSignal}} Message */
 
+const DISPATCHER_KEYS = { 1: Symbol.for("undici.globalDispatcher.1"), 2: Symbol.for("undici.globalDispatcher.2") };
+const StringDecoder = loadNodeModule("node:string_decoder")?.StringDecoder;
+
 /** @type {WeakMap<Function, boolean>} Whether each function that has been the global `fetch` is Node's own. */
 const builtIns = new WeakMap();
 
 /** @param {1 | 2} version The version of undici's interface for handlers. @returns {any} */
 function findGlobalDispatcher(version) {
-  return Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`));
+  return Reflect.get(globalThis, DISPATCHER_KEYS[version]);
 }
 
 /**
@@ -92,7 +95,7 @@ export class DirectResponse {
       onProgress?.();
       await new Promise((resolve) => (this.#wakeReader = resolve));
     }
-    const decoder = new (loadNodeModule("node:string_decoder").StringDecoder)();
+    const decoder = new StringDecoder();
     return this.#chunks.reduce((text, chunk) => text + decoder.write(chunk), "") + decoder.end();
   }
 

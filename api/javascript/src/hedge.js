@@ -17,7 +17,7 @@ export class Race {
     /** Aborts the attempts in progress. The owner must do so when the call has ended. */
     this.attempts = new Scope(...signals);
     /** Aborts when no further attempt may begin. */
-    this.retries = new Scope(this.attempts.signal);
+    this.retries = new Scope(this.attempts);
   }
 
   /**
@@ -40,7 +40,7 @@ export class Race {
    * @param {() => Promise<Outcome | undefined>} hedge
    */
   startHedge(hedge) {
-    if (!this.retries.signal.aborted) this.#hedging ??= this.#runSeries(hedge);
+    if (!this.retries.aborted) this.#hedging ??= this.#runSeries(hedge);
   }
 
   /**

@@ -42,7 +42,15 @@ export function decode(text, parseInteger = BigInt) {
  */
 function isPlainJson(value, level) {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
-  if (typeof value !== "object" || value === null) return typeof value === "string" || typeof value === "boolean" || value === null;
+  if (typeof value === "object") return value === null || isPlainObject(value, level);
+  return typeof value === "string" || typeof value === "boolean";
+}
+
+/**
+ * Is apart from `isPlainJson`, so that V8 can inline that, and need not allocate each fraction.
+ * @param {any} value @param {number} level @returns {boolean}
+ */
+function isPlainObject(value, level) {
   if (value.toJSON) return value.toJSON === Date.prototype.toJSON && Number.isFinite(Number(value));
   if (level === PLAIN_LEVELS_MAX) return false;
   if (Array.isArray(value)) {

@@ -21,7 +21,7 @@ export class Queues {
 
   /**
    * Returns whether the ticket was admitted within the timeout. The caller must call `leave` in any case.
-   * @param {Ticket} ticket @param {number} timeoutMs @param {(AbortSignal | undefined)[]} signals
+   * @param {Ticket} ticket @param {number} timeoutMs @param {(import("./scope.js").Signal | undefined)[]} signals
    */
   async wait(ticket, timeoutMs, ...signals) {
     const queue = this.#queues.get(ticket.name) ?? { admitted: new Set(), waiting: new Map(), load: 0 };

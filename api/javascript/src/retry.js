@@ -134,7 +134,7 @@ export class Retry {
 
   /**
    * Moves to the next node, and pauses. Throws if the time is up.
-   * @param {Failure} failure @param {AbortSignal} signal @param {boolean} movesOthers Later calls also leave the node.
+   * @param {Failure} failure @param {import("./scope.js").Signal} signal @param {boolean} movesOthers Later calls also leave the node.
    */
   async advance(failure, signal, movesOthers = true) {
     signal.throwIfAborted();

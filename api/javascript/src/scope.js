@@ -1,5 +1,7 @@
 // Cancellation and timeouts. Unlike `AbortSignal.any` and `AbortSignal.timeout`, a scope leaves no listener or timer behind.
 
+/** @typedef {AbortSignal | Scope} Signal */
+
 const TIMER_MAX_MS = 2 ** 31 - 1; // A longer timer would fire at once.
 
 /**
@@ -13,23 +15,53 @@ function onParentAbort() {
   for (const scope of children.get(this) ?? []) scope.abort(this.reason);
 }
 
+/** @param {AbortSignal} signal @param {Scope} scope */
+function follow(signal, scope) {
+  const siblings = children.get(signal) ?? new Set();
+  if (siblings.size === 0) signal.addEventListener("abort", onParentAbort);
+  children.set(signal, siblings.add(scope));
+}
+
+/** @param {AbortSignal} signal @param {Scope} scope */
+function unfollow(signal, scope) {
+  const siblings = children.get(signal);
+  siblings?.delete(scope);
+  if (!siblings?.size) signal.removeEventListener("abort", onParentAbort);
+}
+
 /** A signal that aborts with any of its parents. The owner must call `abort` when its work has ended. */
 export class Scope {
-  #controller = new AbortController();
+  aborted = false;
+  /** @type {unknown} */
+  reason;
+  /** @type {AbortController | undefined} */
+  #controller;
   #parents;
+  /** @type {Set<Scope> | undefined} */
+  #children;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
-  signal = this.#controller.signal;
 
-  /** @param {(AbortSignal | undefined)[]} parents */
+  /** @param {(Signal | undefined)[]} parents */
   constructor(...parents) {
-    this.#parents = parents.flatMap((parent) => parent ?? []);
+    this.#parents = /** @type {Signal[]} */ (parents.filter((parent) => parent !== undefined && parent !== null));
     for (const parent of this.#parents) {
-      parent.addEventListener("abort", onParentAbort);
-      children.set(parent, (children.get(parent) ?? new Set()).add(this));
+      if (parent instanceof Scope) (parent.#children ??= new Set()).add(this);
+      else follow(parent, this);
     }
     const aborted = this.#parents.find((parent) => parent.aborted);
     if (aborted) this.abort(aborted.reason);
+  }
+
+  /** Is created on demand, since an `AbortSignal` is slow to create and to follow. */
+  get signal() {
+    this.#controller ??= new AbortController();
+    if (this.aborted) this.#controller.abort(this.reason);
+    return this.#controller.signal;
+  }
+
+  throwIfAborted() {
+    if (this.aborted) throw this.reason;
   }
 
   /**
@@ -38,7 +70,7 @@ export class Scope {
    */
   abortAfter(ms, reason) {
     clearTimeout(this.#timer);
-    if (this.signal.aborted || ms === Infinity) return;
+    if (this.aborted || ms === Infinity) return;
     const onTimer = () => (ms > TIMER_MAX_MS ? this.abortAfter(ms - TIMER_MAX_MS, reason) : this.abort(reason));
     this.#timer = setTimeout(onTimer, Math.max(0, Math.min(ms, TIMER_MAX_MS)));
   }
@@ -49,24 +81,27 @@ export class Scope {
   }
 
   async waitForAbort() {
-    if (!this.signal.aborted) await new Promise((resolve) => this.signal.addEventListener("abort", resolve));
+    if (!this.aborted) await new Promise((resolve) => this.signal.addEventListener("abort", resolve));
   }
 
   /** @param {unknown} [reason] */
   abort(reason) {
+    if (this.aborted) return;
+    this.aborted = true;
+    this.reason = reason === undefined ? new DOMException("This operation was aborted", "AbortError") : reason;
     clearTimeout(this.#timer);
     for (const parent of this.#parents) {
-      const siblings = children.get(parent);
-      siblings?.delete(this);
-      if (!siblings?.size) parent.removeEventListener("abort", onParentAbort);
+      if (parent instanceof Scope) parent.#children?.delete(this);
+      else unfollow(parent, this);
     }
-    this.#controller.abort(reason);
+    this.#controller?.abort(this.reason);
+    for (const child of this.#children ?? []) child.abort(this.reason);
   }
 }
 
 /**
  * Returns after a time, or as soon as one of the signals has aborted.
- * @param {number} ms @param {(AbortSignal | undefined)[]} signals
+ * @param {number} ms @param {(Signal | undefined)[]} signals
  */
 export function sleep(ms, ...signals) {
   const scope = new Scope(...signals);

@@ -140,7 +140,7 @@ export class Transport {
     let outcome;
     try {
       const isQueued = options.role !== "renewal" && options.role !== "wait";
-      if (isQueued && !((await this.#waitForAdmission(ticket, place, retry, race.retries.signal)) && retry.leftMs > 0)) {
+      if (isQueued && !((await this.#waitForAdmission(ticket, place, retry, race.retries)) && retry.leftMs > 0)) {
         throw new Unavailable("timeout", "the call has timed out behind other calls of this client");
       }
       outcome = await race.run(() => this.#repeat(call, retry, place), () => this.#hedge(call, retry), retry.chooseHedgeDelayMs());
@@ -159,7 +159,7 @@ export class Transport {
 
   /**
    * Returns whether the call was admitted within its timeout.
-   * @param {Ticket} ticket @param {Ticket | undefined} place @param {Retry} retry @param {AbortSignal} signal
+   * @param {Ticket} ticket @param {Ticket | undefined} place @param {Retry} retry @param {Scope} signal
    */
   async #waitForAdmission(ticket, place, retry, signal) {
     if (!place) return this.#waitInQueue(this.#calls, ticket, retry, signal);
@@ -170,7 +170,7 @@ export class Transport {
     return this.#window.wait(place, retry.leftMs, signal);
   }
 
-  /** @param {Queues} queues @param {Ticket} ticket @param {Retry} retry @param {AbortSignal} signal */
+  /** @param {Queues} queues @param {Ticket} ticket @param {Retry} retry @param {Scope} signal */
   async #waitInQueue(queues, ticket, retry, signal) {
     // Further calls would only wait in the browser's own queue, ahead of the renewals.
     if (IS_BROWSER) return queues.wait(ticket, retry.leftMs, signal);
@@ -195,7 +195,7 @@ export class Transport {
 
   /** @param {Call} call @param {Retry} retry @param {Ticket} [place] Only a large write has one, and its hedge does not. */
   async #repeat(call, retry, place) {
-    const { signal } = call.race.retries;
+    const signal = call.race.retries;
     /** @type {Set<string>} A query may just be slow, so the streams of these URLs move only once another has served it. */
     const suspects = new Set();
     for (;;) {
@@ -236,7 +236,7 @@ export class Transport {
     try {
       // A browser has too few connections to give each call two. If none is free, an overdue attempt makes way for the next.
       const waitMs = isOverdue ? regular.graceMs : retry.leftMs;
-      const isAdmitted = !IS_BROWSER || (await this.#calls.wait(ticket, waitMs, call.race.retries.signal));
+      const isAdmitted = !IS_BROWSER || (await this.#calls.wait(ticket, waitMs, call.race.retries));
       if (!isAdmitted && isOverdue && call.awaited === awaited) awaited.abort();
       if (!isAdmitted || retry.leftMs <= 0) return undefined;
       if (isOverdue || retry.url === silentUrl) retireConnections(silentUrl);
@@ -254,7 +254,7 @@ export class Transport {
 
   /** @param {Call} call @param {Retry} retry @param {number} uploadMs */
   async #postOnce(call, retry, uploadMs) {
-    const { signal } = call.race.attempts;
+    const signal = call.race.attempts;
     const ageMs = startStopwatch();
     const attempt = new Scope(signal);
     const restartTimer = () => attempt.abortAfter(retry.hangUpMs);
