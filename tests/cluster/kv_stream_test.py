@@ -119,7 +119,9 @@ class KvStreamTest(ClusterTest):
         os.remove(os.path.join(node.directory, "floor"))  # A power failure can lose it, and with it the commit index.
         node.start()
         wait_for(node.status, "the restart")
-        name, data = self.open(node, "app/?prefix&watch&consistency=stale&timeout=1s").next()
+        stream = self.open(node, "app/?prefix&watch&consistency=stale&timeout=1s")
+        # A stream opens after a second, so the timeout is either the response or its first event.
+        name, data = stream.next() if stream.response.status == 200 else ("end", json.load(stream.response))
         self.assertEqual((name, data.get("code")), ("end", "timeout"))
 
     def test_restored_cluster_resets_the_copy(self):

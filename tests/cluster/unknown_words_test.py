@@ -116,7 +116,7 @@ class UnknownWordsTest(ClusterTest):
     def test_parameters(self):
         self.start_node()
         for method, path, body, words in (
-                ("POST", "/v1/propose?dry_run=true", {"op": "delete", "key": "k"}, ["parameter dry_run:", "takes timeout, forward, trace"]),
+                ("POST", "/v1/propose?dry_run=true", {"op": "delete", "key": "k"}, ["parameter dry_run:", "takes timeout, wait, forward, trace"]),
                 ("POST", "/v1/propose?_=1&timeout=9s&ttl=1s", SET, ["parameter ttl:"]),
                 ("POST", "/v1/query?wait=1s", {"op": "count"}, ["parameter wait:", "POST /v1/query takes"]),
                 ("GET", "/v1/watch?prefix=a", None, ["parameter prefix:", "takes from"]),
