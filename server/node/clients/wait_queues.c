@@ -28,7 +28,7 @@ struct wait_place {
     raft_node_id node;
     uint64_t waiter;
     uint64_t command_hash;
-    uint64_t number;                /* Tells the vacant places of equal commands apart. */
+    uint64_t number;                /* Distinguishes the vacant places of equal commands. */
     uint64_t deadline_ms;           /* The end of the present state. */
     struct key_condition condition; /* Owns the value, and has no key. */
 };
@@ -189,8 +189,9 @@ void wait_queues_clear(struct node *node) {
     struct wait_queues *queues = node->wait_queues;
     while (queues->list != nullptr) {
         struct wait_queue *queue = queues->list;
-        while (queue->first != nullptr) {
-            remove_place(queues, queue->first);
+        for (struct wait_place *place = queue->first, *next; place != nullptr; place = next) {
+            next = place->next;
+            remove_place(queues, place);
         }
         free_queue(queues, queue);
     }
