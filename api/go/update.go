@@ -36,7 +36,7 @@ func Update[T any](ctx context.Context, c *Client, key string, change func(old T
 			return value, nil
 		}
 		// Long pauses would let busier writers starve this one.
-		pause := choosePause(conflicts / 4)
+		pause := shorter(choosePause(conflicts/4), choosePause(3))
 		if pause >= u.call.budget.left() {
 			return zero, newError(ErrConflict, "condition_failed", "other calls kept changing %q for %v", key, c.timeout)
 		}

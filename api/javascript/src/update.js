@@ -55,7 +55,7 @@ export class Update {
       } finally {
         contenders.leave(ticket);
       }
-      const pauseMs = choosePauseMs(Math.floor(conflicts / 4)); // Long pauses would let busier writers starve this one.
+      const pauseMs = choosePauseMs(Math.min(Math.floor(conflicts / 4), 3)); // Long pauses would let busier writers starve this one.
       if (pauseMs >= this.#leftMs) break;
       await sleep(pauseMs, signal, closed);
     }

@@ -41,7 +41,7 @@ class Update:
                     result = await function(values[0] if self._single else values)
                     if await self._write(_extract_versions(reads), [result] if self._single else result):
                         return result
-            pause = choose_pause(conflicts // 4)  # Long pauses would let busier writers starve this one.
+            pause = choose_pause(min(conflicts // 4, 3))  # Long pauses would let busier writers starve this one.
             if time.monotonic() + pause >= self._deadline:
                 break
             await self._transport.runtime.back_off(pause, self._transport.scope)

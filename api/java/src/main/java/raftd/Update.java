@@ -39,7 +39,8 @@ final class Update<T> {
     T run(Turns turns) {
         boolean stored = tryOnce();
         for (int conflicts = 0; !stored; conflicts++) {
-            Duration pause = Retry.choosePause(conflicts / 4); // Long pauses would let busier writers starve this one.
+            // Long pauses would let busier writers starve this one.
+            Duration pause = Retry.choosePause(Math.min(conflicts / 4, 3));
             if (!Durations.isShorter(pause, deadline.remaining())) {
                 throw new ConflictException("other calls kept changing " + JsonWriter.quote(key)
                         + " for " + deadline.timeout().toMillis() + " ms");
