@@ -460,7 +460,7 @@ static bool is_awaited(const struct connection *connection) {
 
 /* Returns true if the request should continue after a hang-up. Scripts close their side after a request and keep reading,
  * and most responses are ready within a moment. Peers and the clients of some routes do not do that, and a watch never
- * ends. A write that waits for its condition would take a lock for nobody. */
+ * ends. A write that waits for its condition would take a lock without an owner. */
 static bool is_worth_waiting(const struct connection *connection) {
     const struct request *request = &connection->request;
     return request->stage == REQUEST_WAITING && !request->gone && request->route != NULL &&

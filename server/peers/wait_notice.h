@@ -1,4 +1,4 @@
-/* What a node and the leader tell each other about a write that waits for its condition (server/node/waiter.h). A
+/* The notices between a node and the leader about a write that waits for its condition (server/node/waiter.h). A
  * MESSAGE_WAITERS carries an array of these notices. Each may arrive twice, and none affects the replicated state. */
 #ifndef RAFTD_WAIT_NOTICE_H
 #define RAFTD_WAIT_NOTICE_H

@@ -336,7 +336,7 @@ static void confirm_state(struct node *node) {
     }
 }
 
-/* If only the silence of its node has kept a waiter from its grant, it gets one now, which delays nobody. */
+/* A waiter that was skipped only because its node does not respond gets a grant now, which blocks no other. */
 static void end_wait(struct node *node, struct wait_place *place) {
     const struct wait_queue *queue = place->queue;
     struct key_entry entry;

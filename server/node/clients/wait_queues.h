@@ -6,7 +6,7 @@
  *         leave  v   |                                          |
  *                VACANT <---------------------------------------+
  *
- * A vacant place delays nobody. It lets a client wait in short rounds, and so notice a frozen node, without going to the
+ * A vacant place is skipped. It lets a client wait in short rounds, and so notice a frozen node, without going to the
  * end of the queue. The waiters of a node that does not respond are passed over, and keep their places. */
 #ifndef RAFTD_WAIT_QUEUES_H
 #define RAFTD_WAIT_QUEUES_H
