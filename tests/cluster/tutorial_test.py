@@ -177,7 +177,7 @@ class TutorialTest(LoggedTest):
     def test_the_worker_sends_each_mail(self) -> None:
         handlers, loop = find_blocks("python", "Send mail through a worker", RECIPES)
         self.write_bank(handlers)
-        environment = self.start_cluster_for_worker("bank.py", manual.page("docs/tokens.md", "Limit a token to operations"))
+        environment = self.start_cluster_for_worker("bank.py", manual.page("docs/service-production.md", "Limit a token to operations"))
         with subprocess.Popen(["python3", "-c", loop], env=environment, stdout=subprocess.PIPE, text=True) as worker:
             try:
                 assert worker.stdout
