@@ -25,6 +25,8 @@ enum {
     PAGES_MAX = 262144            /* The limit of the database for a command without a stamp: 1 GiB. */
 };
 
+constexpr size_t INDEXED_QUERIES_MAX = 64;
+
 /* The feature level from which commands call SQLite's own functions, and a table may have the name of a virtual one. */
 enum { LEVEL_NATIVE_SQL = 6 };
 
@@ -85,6 +87,7 @@ struct connection {
     bool has_native_patterns; /* The connection does not wrap them: see connection_open_matcher. */
     bool defers_patterns;     /* A statement that names them is denied, and sets `needs_matcher`. */
     bool needs_matcher;
+    uint64_t indexed_queries[INDEXED_QUERIES_MAX]; /* Hashes of SQL whose last plan had no such call; 0: unused. */
 
     bool inspects;       /* Statements are only compiled, so even a connection that reads allows writes. */
     bool trigger_writes; /* While `inspects` was set, a statement had a trigger that inserts or updates rows. */

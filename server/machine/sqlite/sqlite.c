@@ -492,6 +492,9 @@ static bool run_pattern_query(const struct state *state, const struct machine_st
     reload_schema(state->matcher);
     budget_begin(BUDGET_QUERY, 0);
     bool done = try_query(state->matcher, stamp, query, result, why);
+    if (!done && !why->is_limit && statement_forget_indexed(state->matcher, query)) {
+        done = try_query(state->matcher, stamp, query, result, why);
+    }
     if (!done && !why->is_limit) {
         reload_schema(state->reader);
         done = try_query(state->reader, stamp, query, result, why);

@@ -1,6 +1,7 @@
 #include "statement.h"
 
 #include "orphans.h"
+#include "server/base/fnv.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/base/text.h"
@@ -315,14 +316,37 @@ static bool run(struct connection *connection, sqlite3_stmt *statement, struct j
     return true;
 }
 
+static uint64_t hash_sql(const char *sql) {
+    return fnv_add(FNV_BASIS, sql, strlen(sql));
+}
+
+bool statement_forget_indexed(struct connection *connection, const struct statement *statement) {
+    const uint64_t hash = hash_sql(statement->text);
+    uint64_t *known = &connection->indexed_queries[hash % INDEXED_QUERIES_MAX];
+    if (*known != hash) {
+        return false;
+    }
+    *known = 0;
+    return true;
+}
+
 /* Bounds the time of SQLite's own LIKE and GLOB between two checks of the deadline. Returns false on an error.
  *
  * A call takes up to the product of two lengths, and SQLite reports progress only at the end of a loop. So all calls
  * share one limit for the length of their patterns. They are counted in the compiled program, because the authorizer
- * sees neither generated columns nor the copies of an expression that aliases and the planner make. */
+ * sees neither generated columns nor the copies of an expression that aliases and the planner make.
+ *
+ * Counting costs as much as a short query. A statement whose calls an index has replaced the last time therefore runs
+ * without it, under a limit at which a call fails. */
 static bool limit_patterns(struct connection *connection, sqlite3_stmt *statement, struct json_span arguments,
                            struct text *why) {
     if (!connection->has_native_patterns || sqlite3_stmt_isexplain(statement) != 0) {
+        return true;
+    }
+    const uint64_t hash = hash_sql(sqlite3_sql(statement));
+    uint64_t *known = &connection->indexed_queries[hash % INDEXED_QUERIES_MAX];
+    if (*known == hash) {
+        sqlite3_limit(connection->db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 0);
         return true;
     }
     struct text sql = {};
@@ -339,6 +363,9 @@ static bool limit_patterns(struct connection *connection, sqlite3_stmt *statemen
     }
     sqlite3_limit(connection->db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, NATIVE_PATTERN_BYTES_MAX / MAX(calls, 1));
     const bool done = went_well(code) || connection_fail(connection, why);
+    if (done && calls == 0) {
+        *known = hash;
+    }
     sqlite3_finalize(program);
     free(sql.bytes);
     return done;

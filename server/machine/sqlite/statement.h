@@ -43,6 +43,8 @@ bool statement_check(const struct statement *statement, struct text *why);
 bool statement_run(struct connection *connection, struct statement_cache *cache, const struct statement *statement,
                    struct text *result, struct text *why);
 void statement_clear_cache(struct statement_cache *cache);
+/* Makes the next run of a query count its calls of LIKE and GLOB. Returns false if it would have done so anyway. */
+bool statement_forget_indexed(struct connection *connection, const struct statement *statement);
 /* Runs the first statement of the script at `*sql`, and moves `*sql` behind it. Adds a result only if it has columns. */
 bool statement_run_next(struct connection *connection, const char **sql, struct text *result, struct text *why);
 

@@ -100,6 +100,31 @@ START_TEST(many_calls_in_one_row_are_charged) {
 }
 END_TEST
 
+/* The argument decides whether the index replaces the call, and with it whether the rows come in its order. */
+START_TEST(plan_follows_each_argument) {
+    static const char sql[] = "SELECT n FROM t WHERE nocase LIKE ?";
+    struct driver driver = open_with(names);
+    for (int round = 0; round < 2; round++) {
+        contains(driver_query(&driver, with(sql, "[\"x%\"]")), "[[2],[1]]");
+        contains(driver_query(&driver, with(sql, "[\"x%\"]")), "[[2],[1]]");
+        contains(driver_query(&driver, with(sql, "[\"x%_\"]")), "[[2],[1]]");
+        contains(driver_query(&driver, with(sql, "[\"%x%\"]")), "[[1],[2]]");
+    }
+    driver_destroy(&driver);
+}
+END_TEST
+
+START_TEST(query_that_had_no_calls_is_charged_for_new_ones) {
+    struct driver driver = open_with("CREATE TABLE t (value, pattern); CREATE VIEW v AS SELECT 1 AS x;"
+                                     "INSERT INTO t VALUES (hex(zeroblob(400000)), 'x' || hex(zeroblob(150)))");
+    static const char sql[] = "SELECT ' LIKE ', " TEN_TIMES("y") " FROM (SELECT " TEN_TIMES("x") " AS y FROM v)";
+    contains(driver_query(&driver, plain(sql)), "100]]");
+    run_script(&driver, "DROP VIEW v; CREATE VIEW v AS SELECT value LIKE pattern AS x FROM t");
+    contains(driver_query_refusal(&driver, plain(sql)), "200000000 steps");
+    driver_destroy(&driver);
+}
+END_TEST
+
 /* Twenty rows take far fewer steps than lie between two checks of another query's deadline. */
 START_TEST(deadline_is_checked_every_few_rows) {
     char script[200];
@@ -149,6 +174,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, patterns_follow_rows_schema_and_statistics);
     tcase_add_test(tcase, query_with_a_pattern_keeps_the_rules);
     tcase_add_loop_test(tcase, many_calls_in_one_row_are_charged, 0, COUNT_OF(repeated_calls));
+    tcase_add_test(tcase, plan_follows_each_argument);
+    tcase_add_test(tcase, query_that_had_no_calls_is_charged_for_new_ones);
     tcase_add_test(tcase, deadline_is_checked_every_few_rows);
     tcase_add_test(tcase, steps_of_a_query_with_a_pattern_are_charged);
     tcase_add_test(tcase, prefix_finds_its_rows_in_utf16);
