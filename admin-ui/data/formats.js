@@ -1,4 +1,4 @@
-// Reads the files to import (docs/limits.md). Errors are TextErrors.
+// Reads the files to import (docs/page.md). Errors are TextErrors.
 
 import { items, members } from "../raw.js";
 import { fail, matchAt, skipSpace, skipValue } from "./json.js";

@@ -1,4 +1,13 @@
-/* Rejects a write if one of its fields gives it a meaning that no handler implements (RFC 9110; docs/http-api.md). */
+/* Rejects a write if one of its fields gives it a meaning that no handler implements (RFC 9110). Beside the fields
+ * in docs/http-api.md, these get 400:
+ *
+ * - Range and If-Unmodified-Since; a Content-Range that is not the whole body.
+ * - A Transfer-Encoding other than chunked.
+ * - On /v1/kv, the types multipart/byteranges and multipart/form-data. On /v3, an Idempotency-Key.
+ * - X-HTTP-Method-Override, X-HTTP-Method and X-Method-Override, unless they name the request's own method.
+ * - In a trailer: any of the checked fields, Raft-Retry-Age and Raft-Cluster.
+ *
+ * A Content-Encoding may be a label that is no coding, such as UTF-8. */
 #ifndef RAFTD_API_WRITE_FIELDS_H
 #define RAFTD_API_WRITE_FIELDS_H
 

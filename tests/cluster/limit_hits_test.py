@@ -59,9 +59,9 @@ class LimitHits(ClusterTest):
 
     def check_manual(self, known):
         listed = {"sqlite": set()}  # All limits of SQLite share this name, so their table has no column for it.
-        of_peers = manual.page("docs/limits.md", "Between nodes")
-        for page in ("limits", "http-api", "machine-interface", "etcd-reference"):
-            tables = re.findall(r"^\| limit \|.* name \|\n.*\n((?:\|.*\n)+)", manual.page(f"docs/{page}.md"), re.MULTILINE)
+        of_peers = manual.page("server/common/README.md", "Between nodes")
+        for page in ("docs/limits.md", "server/common/README.md", "docs/machine-interface.md", "docs/etcd-reference.md"):
+            tables = re.findall(r"^\| limit \|.* name \|\n.*\n((?:\|.*\n)+)", manual.page(page), re.MULTILINE)
             for line in re.findall(r"^\| (.*)\|$", "".join(tables), re.MULTILINE):
                 *cells, beyond, names = line.split("|")
                 for name in re.findall(r"`(\w+)`", names):

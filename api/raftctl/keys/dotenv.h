@@ -1,5 +1,8 @@
 /* Parses .env files: NAME=VALUE, with the comments and quotes that Docker Compose and the dotenv libraries agree on.
- * Variables in values are not expanded. A value that one of them reads differently counts as a loss. */
+ * Variables in values are not expanded. A value that one of them reads differently counts as a loss.
+ *
+ * A name may follow `export`. A comment begins with # or ;. A value in quotes may span several lines. In double quotes,
+ * \n, \r, \t, \", \\ and \$ are escapes. In single quotes, \' is one, unless it ends the value. */
 #ifndef RAFTCTL_DOTENV_H
 #define RAFTCTL_DOTENV_H
 

@@ -6,7 +6,7 @@
 /* -- Requests -- */
 
 enum {
-    COMPACTS = 1 << 0,      /* The snapshot ends the undo. docs/options.md lists these reasons. */
+    COMPACTS = 1 << 0,      /* The snapshot ends the undo. storage/README.md lists these reasons. */
     IGNORES_DELAY = 1 << 1, /* The request does not wait for the delay after a failure. */
     HOLDS_UP_STOP = 1 << 2, /* A node that shuts down still takes the snapshot. */
     IS_RENEWED = 1 << 3
