@@ -12,7 +12,7 @@ from markup import format_table
 TEMPLATE = pathlib.Path(__file__).with_name("limits.txt")
 NAMES = "api/metrics/limit_hits.c"
 OPTIONS = pathlib.Path("server/options/options_table.c")
-# The names that only one state machine has. They are listed on its page.
+# The names that only one state machine has. They are listed in a table of their own.
 MACHINE_OF_NAME = {"sqlite": "sqlite"} | dict.fromkeys(
     ["deleted_keys", "lease_keys", "renewed_leases", "stream_watches", "txn_operations", "work"], "etcd")
 # The units of a kind of value, largest first, each with its size.

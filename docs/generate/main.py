@@ -22,7 +22,7 @@ SOURCES: list[str] = [
     "metrics",
     "paths",
 ]
-PAGES = [*sorted(pathlib.Path("docs").glob("*.md")), pathlib.Path("server/common/README.md"), pathlib.Path("storage/README.md")]
+PAGES = [*sorted(pathlib.Path("docs").glob("*.md")), *map(pathlib.Path, ["api/etcd/README.md", "server/common/README.md", "storage/README.md"])]
 PLACE = re.compile(r"^(<!-- generated: (.+) -->\n)(?s:.*?)^(<!-- end of \2 -->)$", re.MULTILINE)
 
 

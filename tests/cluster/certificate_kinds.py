@@ -114,7 +114,7 @@ def trust_only_itself(files):
 # The outcomes for the certificate of a client port, of a client, and of two members. None: raftd takes it. A text: raftd rejects it, and
 # logs that text. The test's client does not verify the port's certificate.
 Outcome = collections.namedtuple("Outcome", "server client peer", defaults=(None, None, None))
-# `etcd_differs` has the roles in which etcd has the opposite outcome. docs/etcd-reference.md lists those that only etcd takes.
+# `etcd_differs` has the roles in which etcd has the opposite outcome. api/etcd/README.md lists those that only etcd takes.
 Kind = collections.namedtuple("Kind", "make raftd etcd_differs", defaults=(Outcome(), ()))
 
 

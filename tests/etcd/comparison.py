@@ -20,7 +20,7 @@ SERVER_SPECIFIC_FIELDS = {"cluster_id", "member_id", "raft_term"}
 
 def remove_additions(status, body):
     """Returns the status and the body of raftd's JSON response as etcd sends them. For its clients, raftd keeps the members of an error
-    that other builds of etcd have, and the status 412 (docs/etcd-reference.md). Fails if they are missing or wrong."""
+    that other builds of etcd have, and the status 412 (api/etcd/README.md). Fails if they are missing or wrong."""
     if not isinstance(body, dict) or "error" not in body:
         return status, body
     if isinstance(body["error"], dict):  # An error of a stream.
