@@ -227,7 +227,7 @@ struct machine {
     /* Returns the version of whatever decides the effect of a command, such as a library of the system. It has the form of
      * `name`, and is constant in a process. A node then starts from the snapshot that it took when it stopped, and never
      * replays its log under another version. Versions that run in one cluster must restore each other's snapshots. NULL:
-     * the node replays its log, and uses that snapshot only if the replay gives another state. */
+     * a library has its file's hash. An embedded node replays its log, and uses that snapshot only if they differ. */
     const char *(*version)(void);
 
     /* Reports the parts of a command or query that would have no effect: one name with each `append`. The node rejects such
