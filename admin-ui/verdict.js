@@ -1,6 +1,5 @@
 // Turns a response of GET /v1/cluster into a verdict. Pure. Figures stay out of the headline, which screen readers announce.
 
-import { hasBundle, namesOption, recoveryAdvice } from "./bundle.js";
 import { coverPause, describeFailures, holdMs, isHint, judgeClients } from "./clients.js";
 import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
 import { addFailingOperations, findFailingOperations } from "./incidents.js";
@@ -25,8 +24,6 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
     const readyMs = Object.fromEntries(cluster.nodes.filter(canVote).map(({ id, status }) => [id, status.not_ready ? before?.readyMs?.[id] : now]));
     const ready = cluster.nodes.map(({ id }) => id).filter((id) => now - readyMs[id] < readyHoldMs);
     const [tone, state, headline, sentence] = findState(cluster, configuration, own, led, isFull, ready);
-    // On a standby, a recovery alone is not a whole failover, so the doctor cites the guide instead.
-    if (state === "majority-lost" && hasBundle(cluster.nodes) && own?.role !== "learner") notes.push(recoveryAdvice);
     const error = state === "halted" ? findHalted(cluster.nodes)[0].status.machine_error : "";
     const covered = stopped.includes(state) ? coverPause(clients, before?.clients, now) : clients;
     const operations = findFailingOperations(cluster.nodes);
@@ -117,6 +114,9 @@ function findState({ nodes, leader }, configuration, own, led, isFull, ready) {
     return ["fine", "fine", ["The only node is up", "Both nodes are up"][nodes.length - 1] ?? `All ${nodes.length} nodes are up`, margin];
 }
 
+// With a bundle, the operator must not set an option of raftd by hand.
+const namesOption = (message) => message.includes(" --");
+
 function describeUnready({ id, status }) {
     if (status.bundle && namesOption(status.not_ready)) return `node ${id} waits for other nodes`;
     return `node ${id} reports: “${status.not_ready.replaceAll("`", "")}”`;
@@ -175,7 +175,7 @@ function waiting(status, selfId) {
     const whom = missing.length === 0 ? "is not in a cluster yet and keeps trying." : `waits for ${plural(missing.length, "other node")} and keeps trying:`;
     const notes = missing.map(({ id, url, why }) => `${id > 0 ? `node ${id} at ` : ""}${url}: ${why}`);
     if (status?.bundle) {
-        const sentence = "It waits for raftd-node create, join or restore, unless it is new to a running cluster.";
+        const sentence = "It waits until you follow the advice, unless it is new to a running cluster.";
         return { tone: "warn", state: "waiting", headline: `Node ${selfId} is in no cluster yet`, sentence, notes: notes.filter((note) => !namesOption(note)) };
     }
     const own = missing.find(({ id }) => id === selfId);
