@@ -2,6 +2,7 @@
 
 #include "api/http/answer.h"
 #include "api/http/body_members.h"
+#include "api/metrics/http_metrics.h"
 #include "api/routes/member_list.h"
 #include "api/routes/redirect.h"
 
@@ -21,10 +22,35 @@ static void done(void *context, const struct node_change_answer *ended) {
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
 }
 
-static void start(struct request *request, const struct change *change) {
+static void start(struct request *request, const struct change *change, node_change_done on_done) {
     request_wait_node(request);
-    request->ticket = node_change(request->api->node, change, request->parameters.wait, done, request);
+    request->ticket = node_change(request->api->node, change, request->parameters.wait, on_done, request);
     access_identify_change(request->api->node, request->ticket, &request->who);
+}
+
+static void start_by_id(struct request *request, enum change_kind kind) {
+    struct change *change = memory_zalloc(sizeof *change);
+    change->kind = kind;
+    change->members.count = 1;
+    change->members.list[0].id = request->path_id;
+    start(request, change, done);
+    free(change);
+}
+
+/* An addition leaves a learner as it is, also one that has joined by itself while the request was on its way. So a request
+ * that names the role "voter" continues with a promotion, within the rest of its timeout. */
+static void promote_if_learner(void *context, const struct node_change_answer *ended) {
+    struct request *request = context;
+    const struct members_member *member =
+        ended->problem.code == PROBLEM_NONE ? members_find(&ended->members, request->path_id) : nullptr;
+    if (member == nullptr || !members_is_learner(member) || member->next == MEMBERS_NEXT_VOTER) {
+        done(request, ended);
+        return;
+    }
+    const uint64_t taken_ms = (propose_latency_now_us() - request->begun_us) / 1000;
+    uint32_t *timeout_ms = &request->parameters.wait.timeout_ms;
+    *timeout_ms = taken_ms < *timeout_ms ? *timeout_ms - (uint32_t)taken_ms : 1;
+    start_by_id(request, CHANGE_PROMOTE);
 }
 
 /* -- Bodies -- */
@@ -54,15 +80,7 @@ static bool read_member(struct json_span value, struct members_member *out_membe
     return true;
 }
 
-/* Returns true if the node is a learner at this URL, and no change is about to make it a voter. */
-static bool is_settled_learner(const struct members *members, const struct members_member *wanted) {
-    const struct members_member *known = members_find(members, wanted->id);
-    return known != nullptr && members_is_learner(known) && known->next != MEMBERS_NEXT_VOTER &&
-           strcmp(known->url, wanted->url) == 0;
-}
-
-static bool read_add(const struct members *members, struct json_span body, struct change *change,
-                     struct problem *out_problem) {
+static bool read_add(struct json_span body, struct change *change, struct problem *out_problem) {
     struct members_member *member = &change->members.list[0];
     struct json_span role;
     *change = (struct change){.kind = CHANGE_ADD, .members = {.count = 1}};
@@ -77,9 +95,6 @@ static bool read_add(const struct members *members, struct json_span body, struc
         member->voter = json_string_is(role, "voter");
         if (!member->voter && !json_string_is(role, "learner")) {
             return problem_reject(out_problem, PROBLEM_BAD_REQUEST, "\"role\" must be \"voter\" or \"learner\"");
-        }
-        if (member->voter && is_settled_learner(members, member)) { /* An addition would leave it a learner. */
-            *change = (struct change){.kind = CHANGE_PROMOTE, .members = {.count = 1, .list = {{.id = member->id}}}};
         }
     }
     return true;
@@ -110,8 +125,7 @@ static bool read_list(struct json_span array, bool voters, struct members *membe
     return true;
 }
 
-static bool read_put([[maybe_unused]] const struct members *members, struct json_span body, struct change *change,
-                     struct problem *out_problem) {
+static bool read_put(struct json_span body, struct change *change, struct problem *out_problem) {
     static const char usage[] =
         "the body must be {\"voters\":[{\"id\":1,\"url\":\"http://host:port\"},...],\"learners\":[...]}";
     struct json_span voters;
@@ -132,21 +146,24 @@ static bool read_put([[maybe_unused]] const struct members *members, struct json
     return !json_member(body, "learners", &learners) || read_list(learners, false, &change->members, out_problem);
 }
 
-typedef bool reader(const struct members *members, struct json_span body, struct change *change,
-                    struct problem *out_problem);
+typedef bool reader(struct json_span body, struct change *change, struct problem *out_problem);
 
 static void read_and_start(struct request *request, reader *read) {
     struct buffer *body = request_take_body(request);
     struct change *change = memory_alloc(sizeof *change); /* Several kilobytes. */
     struct json_span value;
+    struct json_span role;
     struct problem problem;
     size_t offset;
     if (!json_scan(body->data, body->size, &value, &offset)) {
         answer_bad_json(request, body->data, body->size, offset);
-    } else if (!read(node_members(request->api->node), value, change, &problem)) {
+    } else if (!read(value, change, &problem)) {
         answer_problem(request, &problem);
+    } else if (json_member(value, "role", &role) && json_string_is(role, "voter")) {
+        request->path_id = change_subject(change)->id;
+        start(request, change, promote_if_learner);
     } else {
-        start(request, change);
+        start(request, change, done);
     }
     free(change);
     buffer_release(body);
@@ -160,15 +177,6 @@ void member_change_handle_add(struct request *request) {
 
 void member_change_handle_put(struct request *request) {
     read_and_start(request, read_put);
-}
-
-static void start_by_id(struct request *request, enum change_kind kind) {
-    struct change *change = memory_zalloc(sizeof *change);
-    change->kind = kind;
-    change->members.count = 1;
-    change->members.list[0].id = request->path_id;
-    start(request, change);
-    free(change);
 }
 
 void member_change_handle_promote(struct request *request) {

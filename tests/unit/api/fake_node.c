@@ -181,6 +181,9 @@ static void end(struct node *node, struct fake_call *call) {
             .problem = node->problem, .index = 9, .members = {.count = 2}, .unchanged = node->duplicate};
         answer.members.list[0] = (struct members_member){.id = 1, .voter = true, .url = "http://a:1"};
         answer.members.list[1] = (struct members_member){.id = 4, .next = MEMBERS_NEXT_VOTER, .url = "http://d:1"};
+        if (node->joins_as_learner && call->change.kind == CHANGE_ADD) {
+            answer.members.list[1].next = MEMBERS_NEXT_NONE;
+        }
         call->change_done(call->context, &answer);
     } else if (call->kind == FAKE_SNAPSHOT) {
         struct node_snapshot_answer answer = {node->problem, node->status.snapshot, NULL, false};

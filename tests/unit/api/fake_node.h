@@ -100,6 +100,7 @@ struct node {
     void *machine_state;              /* Its own; borrowed. */
     size_t state_holds;               /* Holds that are not released yet. */
     size_t state_holds_taken;         /* All holds so far. */
+    bool joins_as_learner;            /* An addition ends with a learner that no change is promoting. */
     bool is_unconfirmed;              /* The table of sessions has a result that may not answer a retry. */
     bool duplicate;                   /* Of proposals: it is a first attempt's, ... (Of changes: it was so already.) */
     bool omitted;                     /* ... and was not kept. */

@@ -49,6 +49,21 @@ START_TEST(a_role_may_be_named) {
 }
 END_TEST
 
+/* The node that takes the request does not know the learner yet. */
+START_TEST(the_role_voter_promotes_a_node_that_has_just_joined_as_a_learner) {
+    struct harness *harness = harness_begin();
+    harness->node->joins_as_learner = true;
+    struct reply reply = post(harness, "/v1/members", "{\"id\":4,\"url\":\"http://d:1\"}");
+    ck_assert_int_eq(fake_node_last(harness->node)->change.kind, CHANGE_ADD);
+    reply_free(&reply);
+    reply = post(harness, "/v1/members", "{\"id\":4,\"url\":\"http://d:1\",\"role\":\"voter\"}");
+    check_reply(&reply, 200, TWO_MEMBERS);
+    ck_assert_int_eq(fake_node_last(harness->node)->change.kind, CHANGE_PROMOTE);
+    ck_assert_uint_eq(fake_node_last(harness->node)->change.members.list[0].id, 4);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(whole_configurations_are_passed_on) {
     struct harness *harness = harness_begin();
     struct reply reply = ask_body(harness, "PUT", "/v1/members",
@@ -164,6 +179,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_new_member_is_passed_on_and_the_configuration_answered);
     tcase_add_test(tcase, a_role_may_be_named);
+    tcase_add_test(tcase, the_role_voter_promotes_a_node_that_has_just_joined_as_a_learner);
     tcase_add_test(tcase, whole_configurations_are_passed_on);
     tcase_add_test(tcase, a_change_that_changes_nothing_says_so);
     tcase_add_test(tcase, members_are_promoted_and_removed_by_their_id);
