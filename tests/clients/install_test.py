@@ -111,9 +111,6 @@ class InstallTest(ClusterTest):
         program = self.folder / self.write("candidate.py", examples("python", "docs/recipes.md")[0] + CANDIDATE)
         election.check(self, self.rig, [sys.executable, "-B", str(program)], {**self.environment, "PYTHONPATH": f"{ROOT}/api/python"})
 
-    def test_the_readme_has_the_bank_of_the_tutorial(self):
-        self.assertEqual(examples("python", "README.md")[0], examples("python", TUTORIAL)[0])
-
     def test_python_from_a_git_url(self):
         shutil.copytree(ROOT / "api/python", self.folder / "clone/api/python")
         for command in (["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "release"], ["tag", "--no-sign", f"v{VERSION}"]):

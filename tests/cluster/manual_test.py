@@ -11,6 +11,7 @@ import unittest
 import manual
 from credentials import bearer, put_tokens
 from harness import ROOT, ClusterTest
+from raftctl import RAFTCTL, url
 
 
 def read(*path):
@@ -53,6 +54,27 @@ class ExamplesTest(ClusterTest):
 
     def test_readme(self):
         self.check(manual.page("README.md").partition("\n## ")[0], 4)
+
+    def test_readme_reverts_a_key_and_creates_a_token(self):
+        admin = "Jx8QfN6tM3yHvR0o"
+        node = self.cluster(1, tokens=f"admin {admin} ops\npeer c4TnR8vYq2LdX6hW\n", token=admin).start().nodes[0]
+        environment = {"PATH": os.path.dirname(RAFTCTL), "RAFTCTL_TOKEN": admin, "RAFTCTL_ENDPOINTS": url(node)}
+
+        def run(command):
+            return subprocess.check_output(command.removeprefix("build/").split(), env=environment, text=True, stderr=subprocess.DEVNULL)
+
+        text = manual.page("README.md", "See who changed a key, and undo it")
+        put, history, revert, create = re.findall(r"^(?:build/)?raftctl .*", text, re.MULTILINE)
+        run("raftctl put app/color blue")
+        printed = run(put) + run(history)
+        index = printed.splitlines()[1].split()[0]
+        printed += run(re.sub(r"\d+$", index, revert))
+        shown = "".join(re.findall(r"^# (.*\n)", text, re.MULTILINE))
+        self.assertEqual(*(re.sub(r"(?m)^\d+ +\S+Z +(-|ops) ", "", lines) for lines in (printed, shown)))
+        self.assertEqual(run("raftctl get app/color"), "blue\n")
+        environment["RAFTCTL_TOKEN"] = run(create).strip()
+        run(put)
+        self.assertEqual(run(history).split()[2], "shop")
 
     def test_keys(self):
         self.check(manual.page("docs/keys.md"), 10)

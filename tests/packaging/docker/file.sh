@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# deploy.sh runs a single file: the banks of the README and the tutorial, with their commands, then with edits, packages and secrets.
+# deploy.sh runs a single file: the banks of the tutorial, with its commands, then with edits, packages and secrets.
 # The test works in a copy of the tree, because the script writes .env.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
@@ -8,7 +8,7 @@ compose_file=docker-compose.yml
 # shellcheck source=tests/packaging/docker/common.sh
 . tests/packaging/docker/common.sh
 require_free_ports 8800 8801 8802 8803
-readme=$PWD/README.md tutorial=$PWD/docs/own-state-machine.md
+tutorial=$PWD/docs/own-state-machine.md
 copy=$(mktemp -d)
 app="$copy/my code" secret=secret-0123456789
 mkdir "$copy/clone" "$app"
@@ -50,10 +50,10 @@ check_secrets() {
 }
 
 # -- In the top of the clone --
-print_block "$readme" python >bank.py
+print_block "$tutorial" python >bank.py
 run_from_page "$tutorial" bank.py
 [ "$(wc -l <"$log")" -le 6 ] || fail "each step prints one line: $(cat "$log")"
-deposit_gives 5 "the README's bank runs"
+deposit_gives 5 "the tutorial's bank in Python runs"
 print_block "$tutorial" js >bank.mjs
 run_from_page "$tutorial" bank.mjs
 deposit_gives 10 "the tutorial's bank in JavaScript runs on the same data"
