@@ -1,5 +1,5 @@
-/* The feature levels of this release and of the one before, which is the oldest that it talks to. docs/architecture.md has
- * the rules for adding a level. */
+/* The feature levels of this release and of the one before, which is the oldest that it talks to. server/machine/README.md
+ * has the rules for adding a level. */
 #ifndef RAFTD_LEVEL_H
 #define RAFTD_LEVEL_H
 

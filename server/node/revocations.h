@@ -4,7 +4,10 @@
  * revocations that are only in its log. So a node that applies nothing, or is replaying its log, checks as well as any.
  *
  * A forwarded request has no credential. It states the index from which the follower's check covers no revocation, and the
- * leader rejects it if its own log has one there or later. The follower then receives that entry, and checks again. */
+ * leader rejects it if its own log has one there or later. The follower then receives that entry, and checks again.
+ * That index is `unchecked_from`. It also covers sessions, changes of the tokens, transfers, forwarded queries, and changes
+ * of the members until their first entry. A suspended node gets no result for a forwarded query until its own state has the
+ * last revocation. A halted follower rejects commands, but forwards changes of the tokens. */
 #ifndef RAFTD_REVOCATIONS_H
 #define RAFTD_REVOCATIONS_H
 

@@ -13,7 +13,7 @@
  *     {"as":{"node":true},"compaction":{"revision":"9"}}
  *
  * Only a node may write "as". `check` rejects a client's command with it, and the API must reject such a query. While Auth
- * is disabled, the caller is ignored. */
+ * is disabled, the caller is ignored. A denial is not stored for retries, so a retry is checked again. */
 #ifndef RAFTD_MACHINE_ETCD_SCOPE_H
 #define RAFTD_MACHINE_ETCD_SCOPE_H
 
