@@ -8,6 +8,7 @@ import { Lock } from "./lock.js";
 import { Mirror } from "./mirror.js";
 import { waitForResult, watchNewest } from "./queries.js";
 import { Registration } from "./registration.js";
+import { Scope } from "./scope.js";
 import { makeWatch, Stream } from "./stream.js";
 import { makeKeyTopic } from "./topics.js";
 import { requireResult, Transport } from "./transport.js";
@@ -21,7 +22,7 @@ import { Update } from "./update.js";
 /** @typedef {import("../raftd.js").WriteOptions} WriteOptions */
 
 export class Client {
-  #closing = new AbortController();
+  #closing = new Scope();
   #transport;
   /** @type {Set<Lock | Registration>} */
   #leases = new Set();
@@ -29,7 +30,7 @@ export class Client {
   /** @param {import("../raftd.js").ClientOptions} options */
   constructor(options = {}) {
     checkOptions(options, ["urls", "token", "fetch", "headers", "timeoutMs"]);
-    this.#transport = new Transport(options, this.#closing.signal);
+    this.#transport = new Transport(options, this.#closing);
   }
 
   /** @param {string} key @param {ReadOptions} [options] */

@@ -4,7 +4,8 @@
 // They may then share one connection, which stays in use for minutes after it has died. Either way, a retry reaches no other node.
 import { loadNodeModule } from "./platform.js";
 
-/** @typedef {{headers: Record<string, string>, body?: string | undefined, signal: AbortSignal}} Message */
+/** @typedef {import("./scope.js").Scope} Scope */
+/** @typedef {{headers: Record<string, string>, body?: string | undefined, signal: Scope}} Message */
 
 const DISPATCHER_KEYS = { 1: Symbol.for("undici.globalDispatcher.1"), 2: Symbol.for("undici.globalDispatcher.2") };
 const StringDecoder = loadNodeModule("node:string_decoder")?.StringDecoder;
@@ -80,12 +81,12 @@ export class DirectResponse {
   /** @type {((value?: unknown) => void) | undefined} */
   #wakeReader;
 
-  /** @param {AbortSignal} signal @param {(response: DirectResponse) => void} resolve Gets the head. @param {(error: unknown) => void} reject */
+  /** @param {Scope} signal @param {(response: DirectResponse) => void} resolve Gets the head. @param {(error: unknown) => void} reject */
   constructor(signal, resolve, reject) {
     this.#signal = signal;
     this.#resolve = resolve;
     this.#reject = reject;
-    signal.addEventListener("abort", this.#onAbort);
+    signal.onAbort(() => this.#abort());
   }
 
   /** @param {() => void} [onProgress] Runs before each wait for more of the body. */
@@ -121,7 +122,6 @@ export class DirectResponse {
   }
 
   onResponseEnd() {
-    this.#signal.removeEventListener("abort", this.#onAbort);
     this.#isComplete = true;
     this.#wakeReader?.();
   }
@@ -131,14 +131,14 @@ export class DirectResponse {
     this.#fail(new TypeError("the request has failed", { cause }));
   }
 
-  #onAbort = () => {
+  #abort() {
+    if (this.#isComplete || this.#failure) return;
     this.#fail(this.#signal.reason);
     this.#controller?.abort(this.#signal.reason);
-  };
+  }
 
   /** @param {unknown} error */
   #fail(error) {
-    this.#signal.removeEventListener("abort", this.#onAbort);
     this.#failure ??= { error };
     this.#reject(error);
     this.#wakeReader?.();

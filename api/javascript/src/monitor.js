@@ -20,7 +20,7 @@ export class Monitor {
   #fetchHealth;
   #running = new Scope();
 
-  /** @param {string[]} urls @param {(url: string, signal: AbortSignal) => Promise<Response>} fetchHealth */
+  /** @param {string[]} urls @param {(url: string, signal: Scope) => Promise<Response>} fetchHealth */
   constructor(urls, fetchHealth) {
     this.#dueMs = Object.fromEntries(urls.map((url) => [url, 0]));
     this.#fetchHealth = fetchHealth;
@@ -98,7 +98,7 @@ export class Monitor {
     const attempt = new Scope(signal);
     attempt.abortAfter(PROBE_TIMEOUT_MS);
     try {
-      const response = await this.#fetchHealth(url, attempt.signal);
+      const response = await this.#fetchHealth(url, attempt);
       await response.text();
       return response.ok ? "alive" : "error";
     } catch (thrown) {

@@ -1,7 +1,7 @@
 // Queues that limit how many calls of one client do the same thing at once.
-import { sleep } from "./scope.js";
+import { Scope, sleep } from "./scope.js";
 
-/** @typedef {{admitted: Set<Ticket>, waiting: Map<Ticket, AbortController>, load: number}} Queue `load` is the sum of the admitted sizes. */
+/** @typedef {{admitted: Set<Ticket>, waiting: Map<Ticket, Scope>, load: number}} Queue `load` is the sum of the admitted sizes. */
 /**
  * @typedef {object} Ticket A place in the queue with its name, from the first `wait` until `leave`.
  * @property {string} name
@@ -27,9 +27,9 @@ export class Queues {
     const queue = this.#queues.get(ticket.name) ?? { admitted: new Set(), waiting: new Map(), load: 0 };
     this.#queues.set(ticket.name, queue);
     if (!queue.admitted.has(ticket) && (queue.waiting.size > 0 || !this.#admit(queue, ticket))) {
-      const admission = new AbortController();
+      const admission = new Scope();
       queue.waiting.set(ticket, admission);
-      await sleep(timeoutMs, admission.signal, ...signals);
+      await sleep(timeoutMs, admission, ...signals);
     }
     for (const signal of signals) signal?.throwIfAborted();
     return queue.admitted.has(ticket);

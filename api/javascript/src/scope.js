@@ -39,6 +39,8 @@ export class Scope {
   #parents;
   /** @type {Set<Scope> | undefined} */
   #children;
+  /** @type {(() => void)[] | undefined} */
+  #listeners;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
 
@@ -80,8 +82,18 @@ export class Scope {
     Object(this.#timer).unref?.();
   }
 
-  async waitForAbort() {
-    if (!this.aborted) await new Promise((resolve) => this.signal.addEventListener("abort", resolve));
+  /**
+   * Calls a function when the scope aborts, or at once if it has. The function must not throw.
+   * @param {() => void} listener
+   */
+  onAbort(listener) {
+    if (this.aborted) listener();
+    else (this.#listeners ??= []).push(listener);
+  }
+
+  /** @returns {Promise<void>} */
+  waitForAbort() {
+    return new Promise((resolve) => this.onAbort(resolve));
   }
 
   /** @param {unknown} [reason] */
@@ -95,6 +107,7 @@ export class Scope {
       else unfollow(parent, this);
     }
     this.#controller?.abort(this.reason);
+    for (const listener of this.#listeners ?? []) listener();
     for (const child of this.#children ?? []) child.abort(this.reason);
   }
 }

@@ -151,7 +151,7 @@ export class Stream {
     this.#retry.beginAttempt();
     try {
       connection.abortAfter(Math.min(this.#retry.hangUpMs, SILENCE_MAX_MS));
-      const reader = await this.#open(connection.signal);
+      const reader = await this.#open(connection);
       const parser = new EventParser();
       let hasEvent = false; // A node that cannot serve also opens the stream.
       for (;;) {
@@ -176,7 +176,7 @@ export class Stream {
     }
   }
 
-  /** @param {AbortSignal} signal */
+  /** @param {Scope} signal */
   async #open(signal) {
     const request = this.#topic.makeRequest(this.#lastId, this.#transport.seenIndex);
     const parameters = { ...request.parameters, ...this.#transport.makeReadParameters(this.#options.consistency) };

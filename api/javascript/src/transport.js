@@ -22,7 +22,7 @@ import { estimateUploadMs, makePlace, makeWindow } from "./window.js";
  * @property {Retry} [retry] Replaces the usual attempts and the timeout.
  * @property {"renewal" | "release" | "wait"} [role] A renewal or a wait is never queued. A release works while the client closes.
  * @property {number} [conditionWaitMs] How long the leader lets a write wait for its condition.
- * @property {AbortSignal} [sameCluster] The transport's `sameCluster` at an earlier call that this one depends on.
+ * @property {Scope} [sameCluster] The transport's `sameCluster` at an earlier call that this one depends on.
  */
 /** @typedef {import("../raftd.js").ReadOptions & import("../raftd.js").WriteOptions & InternalOptions} Options */
 /**
@@ -70,7 +70,7 @@ export class Transport {
   /** @type {Map<string, {turns: Queues, response?: Success}>} The last reads of `waitFor` that are in progress, by their queries. */
   lastReads = new Map();
 
-  /** @param {import("../raftd.js").ClientOptions} options @param {AbortSignal} closed Aborts when the client closes. */
+  /** @param {import("../raftd.js").ClientOptions} options @param {Scope} closed Aborts when the client closes. */
   constructor(options, closed) {
     this.#fetch = options.fetch === globalThis.fetch ? undefined : options.fetch;
     this.#headers = Object.fromEntries(makeHeaders(options.headers, options.token, readEnvironment("RAFTD_TOKEN")));
@@ -83,7 +83,7 @@ export class Transport {
 
   /** A signal that aborts when the URLs turn out to lead to another cluster. */
   get sameCluster() {
-    return this.#cluster.replaced.signal;
+    return this.#cluster.replaced;
   }
 
   get seenIndex() {
@@ -271,7 +271,7 @@ export class Transport {
     try {
       const request = stateRetryAge(call, ageMs);
       call.awaited = attempt;
-      const response = await this.open(request, retry, attempt.signal, isExtended ? retry.extendedMs : retry.attemptMs).finally(() => {
+      const response = await this.open(request, retry, attempt, isExtended ? retry.extendedMs : retry.attemptMs).finally(() => {
         call.awaited = undefined;
         clearTimeout(timer);
       });
@@ -293,7 +293,7 @@ export class Transport {
 
   /**
    * Sends one request. Returns a successful response with its body unread; throws a `Failure` for any other.
-   * @param {HttpRequest} request @param {Retry} retry @param {AbortSignal} signal @param {number} timeoutMs The time that the node gets.
+   * @param {HttpRequest} request @param {Retry} retry @param {Scope} signal @param {number} timeoutMs The time that the node gets.
    */
   async open(request, retry, signal, timeoutMs = retry.attemptMs) {
     const cluster = this.#cluster;
@@ -320,7 +320,7 @@ export class Transport {
 
   /**
    * Needs no permission or leader. Keeps no connection open, because a proxy may allow only one per client.
-   * @param {string} url @param {AbortSignal} signal
+   * @param {string} url @param {Scope} signal
    */
   #fetchHealth(url, signal) {
     return this.#send(url, "/healthz", { headers: { ...this.#headers, connection: "close" }, signal });
@@ -356,7 +356,7 @@ function stateRetryAge(call, ageMs) {
 }
 
 /** @param {Message} message @returns {RequestInit} */
-function makeInit({ headers, body, signal }) {
+function makeInit({ headers, body, signal: scope }) {
   return {
     method: body === undefined ? "GET" : "POST",
     headers,
@@ -364,7 +364,7 @@ function makeInit({ headers, body, signal }) {
     redirect: "manual",
     // Next.js caches even a POST. Browsers do not, and with this option they may repeat the preflight for each request.
     ...(IS_BROWSER ? {} : { cache: "no-store" }),
-    signal,
+    signal: scope.signal,
   };
 }
 
@@ -416,7 +416,7 @@ class ClusterState {
   /** @type {string | null} */
   id = null;
   index = 0;
-  replaced = new AbortController();
+  replaced = new Scope();
 }
 
 /**
