@@ -55,6 +55,24 @@ final class JsonPropertiesTest {
     }
 
     @Test
+    void aViewEqualsACopyAtAnyLevelOfAResponse() {
+        for (int i = 0; i < 500; i++) {
+            Object value = ParserInputs.value(random, 3);
+            Json copy = toJson(value);
+            int levels = i % 5;
+            String text = " {\"v\":0, \"v\" : ".repeat(levels) + copy.text() + " ,\"w\":[1]}".repeat(levels) + " \n";
+            Json view = Json.parse(utf8(text), null);
+            for (int level = 0; level < levels; level++) {
+                view = view.view("v").orElseThrow();
+            }
+            assertEquals(copy, view, text);
+            assertEquals(copy.hashCode(), view.hashCode(), text);
+            assertEquals(copy.elements(), view.elements(), text);
+            assertEquals(value, view.decode(Object.class), text);
+        }
+    }
+
+    @Test
     void anObjectThatIsCutAtAnyByteIsInvalid() {
         for (int i = 0; i < 20; i++) {
             byte[] bytes = utf8(toJson(ParserInputs.map(random, 2)).text());

@@ -74,7 +74,11 @@ final class ParserMemoryTest {
         byte[] response = utf8("{\"small\":[1],\"large\":\"" + "a".repeat(MIB) + "\"}");
         List<Json> kept = new ArrayList<>();
         for (int i = 0; i < HEAP_MIB; i++) {
-            kept.add(Json.parse(response, null).get("small").orElseThrow());
+            Json body = Json.parse(response, null);
+            Json view = body.view("small").orElseThrow();
+            kept.add(body.get("small").orElseThrow());
+            kept.add(view.decode(Json.class));
+            kept.add(new Call.Response(1, view).toResult().value());
         }
         kept.forEach(json -> assertEquals("[1]", json.text()));
     }

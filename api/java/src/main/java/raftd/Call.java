@@ -37,7 +37,7 @@ final class Call {
         }
 
         Result toResult() {
-            return new Result(result(), index);
+            return new Result(result().detach(), index);
         }
     }
 
@@ -206,7 +206,7 @@ final class Call {
             Json body = request.isList() ? exchange.readList() : exchange.readJson();
             long index = body.number("index").orElseThrow(() -> Failure.ofBadResponse(exchange.url()));
             cluster.recordIndex(index);
-            Json result = body.get(request.isList() ? "entries" : "result").orElse(NULL);
+            Json result = body.view(request.isList() ? "entries" : "result").orElse(NULL);
             return new Response(index, body.isTrue("result_omitted") ? null : result);
         }
     }

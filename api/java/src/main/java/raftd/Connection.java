@@ -64,6 +64,11 @@ final class Connection {
         return in.read(buffer, offset, Math.min(length, MAX_TRANSFER));
     }
 
+    /** Returns whether bytes have arrived, so that the next read does not block. */
+    boolean hasInput() throws IOException {
+        return in.available() > 0;
+    }
+
     /** Returns false if the node has closed this idle connection, or has sent anything on it. */
     boolean isUsable() {
         try {

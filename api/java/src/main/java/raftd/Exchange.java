@@ -174,7 +174,7 @@ final class Exchange implements AutoCloseable {
         abort();
     }
 
-    /** The bytes of the connection, with the timer running during each read. */
+    /** The bytes of the connection, with the timer running during each read that may block. */
     private final class TimedInput extends InputStream {
         @Override
         public int read() throws IOException {
@@ -196,9 +196,12 @@ final class Exchange implements AutoCloseable {
             }
         }
 
-        private Future<?> startTimer(Duration limit) {
+        /** Returns null if the read needs no timer. Starting one wakes the timer's thread. */
+        private Future<?> startTimer(Duration limit) throws IOException {
             if (!Durations.isPositive(limit)) {
                 abort(); // A steady sender would let each read end before the timer.
+            } else if (connection.hasInput()) {
+                return null;
             }
             return transport.watchdog().cancelAfter(limit, scope);
         }

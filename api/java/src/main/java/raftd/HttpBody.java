@@ -105,7 +105,7 @@ abstract class HttpBody extends InputStream {
             if (remaining > limit) {
                 throw tooLarge(limit);
             }
-            // readNBytes(int) would read 8 KiB at a time, and each read of the connection starts a timer.
+            // readNBytes(int) would read 8 KiB at a time, and each read of the connection may start a timer.
             byte[] bytes = new byte[(int) Math.min(remaining, INITIAL_CAPACITY)];
             int size = 0;
             while (remaining > 0) {

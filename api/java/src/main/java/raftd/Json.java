@@ -15,14 +15,27 @@ import java.util.OptionalLong;
  * <p>A value that a client has returned decodes with that client's {@link Codec}, and so do its members.
  */
 public final class Json {
-    private final String text;
+    /** A response and its result are indexed while they are validated, which saves two passes over a large value. */
+    private static final int RESPONSE_LEVELS = 2;
+
+    /** Holds the text between {@code start} and {@code end}. Only in a {@linkplain #view view} does it hold more. */
+    private final String source;
+    private final int start;
+    private final int end;
     /** The client's codec, or null. */
     private final Codec codec;
-    /** Built at the first use. Threads may race to do so, which is safe because the index is immutable. */
+    /** Null until it is needed. Threads may race to build it, which is safe because the index is immutable. */
     private JsonMembers members;
 
     private Json(String text, Codec codec) {
-        this.text = text;
+        this(text, new JsonMembers.Value(0, text.length(), null), codec);
+    }
+
+    private Json(String source, JsonMembers.Value value, Codec codec) {
+        this.source = source;
+        this.start = value.start();
+        this.end = value.end();
+        this.members = value.members();
         this.codec = codec;
     }
 
@@ -42,12 +55,15 @@ public final class Json {
         return new Json(JsonScanner.validate(Objects.requireNonNull(text, "text")), codec);
     }
 
-    /** Returns the value of a text in UTF-8. Other bytes cause an {@link IllegalArgumentException}, too. */
+    /** Returns a view of a response in UTF-8. Other bytes cause an {@link IllegalArgumentException}, too. */
     static Json parse(byte[] utf8, Codec codec) {
-        // A node's response ends with a line break. Dropping it from the text instead would copy all the rest.
+        // A node's response ends with a line break. Without control characters, its strings are faster to validate.
         int length = utf8.length > 0 && utf8[utf8.length - 1] == '\n' ? utf8.length - 1 : utf8.length;
         try {
-            return new Json(JsonScanner.validate(utf8, length), codec);
+            JsonScanner scanner = JsonScanner.ofUtf8(utf8, length);
+            JsonMembers.Value value = JsonMembers.index(scanner, RESPONSE_LEVELS);
+            scanner.next(); // Throws if anything follows.
+            return new Json(scanner.text(), value, codec);
         } catch (CharacterCodingException e) {
             throw new IllegalArgumentException("invalid JSON: the text is not UTF-8", e);
         }
@@ -59,7 +75,7 @@ public final class Json {
      * @return the text, as it was received or parsed
      */
     public String text() {
-        return text;
+        return source.substring(start, end);
     }
 
     /**
@@ -69,8 +85,28 @@ public final class Json {
      * @return its value, even if that is JSON's {@code null}; empty if there is no such member, or this is no object
      */
     public Optional<Json> get(String member) {
-        String value = find(Objects.requireNonNull(member, "member"));
-        return value == null ? Optional.empty() : Optional.of(new Json(value, codec));
+        return view(Objects.requireNonNull(member, "member")).map(Json::detach);
+    }
+
+    /**
+     * Returns a member like {@link #get}, but without copying its text. It keeps all of this value in memory, so
+     * {@link #detach} it before the application gets it.
+     */
+    Optional<Json> view(String member) {
+        if (firstCharacter() != '{') {
+            return Optional.empty();
+        }
+        JsonMembers index = members;
+        if (index == null) {
+            index = JsonMembers.index(scan(), 1).members();
+            members = index;
+        }
+        return Optional.ofNullable(index.find(member)).map(value -> new Json(source, value, codec));
+    }
+
+    /** Returns an equal value that holds only its own text. */
+    Json detach() {
+        return end - start == source.length() ? this : new Json(text(), codec);
     }
 
     /**
@@ -111,7 +147,7 @@ public final class Json {
     /** Returns the elements of this array, or none if this is no array. */
     List<Json> elements() {
         List<Json> elements = new ArrayList<>();
-        JsonScanner scanner = JsonScanner.ofValid(text);
+        JsonScanner scanner = scan();
         if (scanner.next() == JsonScanner.Token.BEGIN_ARRAY) {
             while (scanner.nextValue() != JsonScanner.Token.END_ARRAY) {
                 elements.add(new Json(scanner.token(), codec));
@@ -120,55 +156,56 @@ public final class Json {
         return elements;
     }
 
+    /** Returns a scanner for the tokens of this value. */
+    JsonScanner scan() {
+        return JsonScanner.ofValid(source, start, end);
+    }
+
+    /** Returns the first character of the text, which tells the kind of value. */
+    char firstCharacter() {
+        return source.charAt(start);
+    }
+
+    /** Returns the content of this value, which must be a string. */
+    String unquote() {
+        return JsonScanner.unquote(source, start, end);
+    }
+
     /** Returns whether this is JSON's {@code null}. */
     boolean isNull() {
-        return text.equals("null");
+        return firstCharacter() == 'n';
     }
 
     /** Returns the content of a member, if it is a string. */
     Optional<String> string(String member) {
-        String value = find(member);
-        if (value == null || value.charAt(0) != '"') {
-            return Optional.empty();
-        }
-        return Optional.of(JsonScanner.unquote(value, 0, value.length()));
+        return view(member).filter(value -> value.firstCharacter() == '"').map(Json::unquote);
     }
 
     /** Returns a member, if it is written as an integer that fits a {@code long}. */
     OptionalLong number(String member) {
-        String value = find(member);
-        return value == null ? OptionalLong.empty() : JsonNumbers.tryLong(value);
+        return view(member).map(Json::text).map(JsonNumbers::tryLong).orElse(OptionalLong.empty());
     }
 
     /** Returns whether a member is {@code true}. */
     boolean isTrue(String member) {
-        return "true".equals(find(member));
-    }
-
-    private String find(String member) {
-        JsonMembers index = members;
-        if (index == null) {
-            index = new JsonMembers(text);
-            members = index;
-        }
-        return index.find(member);
+        return view(member).filter(value -> value.firstCharacter() == 't').isPresent();
     }
 
     /** Returns whether the other object is a {@code Json} with the same text. */
     @Override
     public boolean equals(Object other) {
-        return other instanceof Json json && text.equals(json.text);
+        return other instanceof Json json && text().equals(json.text());
     }
 
     /** Returns the hash code of the text. */
     @Override
     public int hashCode() {
-        return text.hashCode();
+        return text().hashCode();
     }
 
     /** Returns the {@linkplain #text text}. */
     @Override
     public String toString() {
-        return text;
+        return text();
     }
 }

@@ -53,7 +53,7 @@ final class JsonDecoder {
     static Object decode(Json json, Type type, Codec codec) {
         requireDecodable(type, codec);
         if (type == Json.class) {
-            return json;
+            return json.detach();
         }
         if (!isBuiltIn(type)) {
             return decodeWithCodec(json, type, codec);
@@ -82,8 +82,7 @@ final class JsonDecoder {
         if (isNumber(json) && NUMBERS.containsKey(boxed)) {
             return NUMBERS.get(boxed).apply(json.text());
         }
-        String text = json.text();
-        Object value = text.charAt(0) == '"' ? JsonScanner.unquote(text, 0, text.length()) : decodeUntyped(text);
+        Object value = json.firstCharacter() == '"' ? json.unquote() : decodeUntyped(json.scan());
         if (boxed == Character.class && value instanceof String string && string.length() == 1) {
             return string.charAt(0);
         }
@@ -94,12 +93,11 @@ final class JsonDecoder {
     }
 
     /** Builds the lists and maps of valid JSON, without recursion. */
-    private static Object decodeUntyped(String text) {
+    private static Object decodeUntyped(JsonScanner scanner) {
         List<Object> root = new ArrayList<>(1);
         // For each open level, the function that adds a value to it. A list ignores the name.
         Deque<BiConsumer<String, Object>> open = new ArrayDeque<>();
         open.push((ignored, value) -> root.add(value));
-        JsonScanner scanner = JsonScanner.ofValid(text);
         String name = null;
         for (Token token = scanner.next(); token != Token.END; token = scanner.next()) {
             switch (token) {
@@ -140,13 +138,13 @@ final class JsonDecoder {
     }
 
     private static boolean isNumber(Json json) {
-        char first = json.text().charAt(0);
+        char first = json.firstCharacter();
         return first == '-' || Character.isDigit(first);
     }
 
     /** Returns the error for a value that does not fit. It names only the value's kind, since values can be secret. */
     private static RejectedException wrongType(Json json, Type type, String detail, Throwable cause) {
-        String kind = switch (json.text().charAt(0)) {
+        String kind = switch (json.firstCharacter()) {
             case '{' -> "an object";
             case '[' -> "an array";
             case '"' -> "a string";

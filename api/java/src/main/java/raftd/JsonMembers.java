@@ -1,50 +1,49 @@
 package raftd;
 
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.List;
 
-/** An immutable index of the members of a JSON object. It holds offsets, and copies only what is looked up. */
+/** An immutable index of the members of a JSON object. It holds offsets, and copies no text. */
 final class JsonMembers {
-    /** The offsets that each member has, in this order. Those of the name include its quotes. */
-    private static final int NAME_START = 0;
-    private static final int NAME_END = 1;
-    private static final int VALUE_START = 2;
-    private static final int VALUE_END = 3;
-    private static final int STRIDE = 4;
+    /**
+     * The offsets of a value in the text.
+     *
+     * @param members null unless the value is an object that was indexed
+     */
+    record Value(int start, int end, JsonMembers members) {}
 
-    private static final int INITIAL_MEMBERS = 4;
+    /** The offsets of the name include its quotes. */
+    private record Member(int nameStart, int nameEnd, Value value) {}
 
     private final String text;
-    private final int[] offsets;
-    private final int size;
+    private final List<Member> members;
 
-    /** Indexes valid JSON. Any value but an object has no members. */
-    JsonMembers(String text) {
-        int[] found = new int[INITIAL_MEMBERS * STRIDE];
-        int used = 0;
-        JsonScanner scanner = JsonScanner.ofValid(text);
-        if (scanner.next() == JsonScanner.Token.BEGIN_OBJECT) {
-            while (scanner.next() == JsonScanner.Token.NAME) {
-                if (used == found.length) {
-                    found = Arrays.copyOf(found, 2 * used);
-                }
-                found[used + NAME_START] = scanner.start();
-                found[used + NAME_END] = scanner.end();
-                scanner.nextValue();
-                found[used + VALUE_START] = scanner.start();
-                found[used + VALUE_END] = scanner.end();
-                used += STRIDE;
-            }
-        }
+    private JsonMembers(String text, List<Member> members) {
         this.text = text;
-        this.offsets = found;
-        this.size = used;
+        this.members = members;
     }
 
-    /** Returns a copy of the text of the last member with that name, or null if there is none. */
-    String find(String name) {
-        for (int i = size - STRIDE; i >= 0; i -= STRIDE) {
-            if (isName(offsets[i + NAME_START], offsets[i + NAME_END], name)) {
-                return text.substring(offsets[i + VALUE_START], offsets[i + VALUE_END]);
+    /** Consumes the next value of a scanner, and indexes that many levels of objects. It recurses as deep. */
+    static Value index(JsonScanner scanner, int levels) {
+        if (levels == 0 || !scanner.isBeforeObject()) {
+            scanner.nextValue();
+            return new Value(scanner.start(), scanner.end(), null);
+        }
+        scanner.next();
+        int start = scanner.start();
+        List<Member> members = new ArrayList<>();
+        while (scanner.next() == JsonScanner.Token.NAME) {
+            members.add(new Member(scanner.start(), scanner.end(), index(scanner, levels - 1)));
+        }
+        return new Value(start, scanner.end(), new JsonMembers(scanner.text(), members));
+    }
+
+    /** Returns the value of the last member with that name, or null if there is none. */
+    Value find(String name) {
+        for (int i = members.size() - 1; i >= 0; i--) {
+            Member member = members.get(i);
+            if (isName(member.nameStart(), member.nameEnd(), name)) {
+                return member.value();
             }
         }
         return null;

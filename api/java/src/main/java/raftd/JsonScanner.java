@@ -36,6 +36,8 @@ final class JsonScanner {
     private static final String ESCAPED_CHARACTERS = "\"\\/\b\f\n\r\t";
 
     private final String text;
+    /** The offset at which scanning ends. */
+    private final int limit;
     private final Known known;
     /** For each open level, whether it is an object. */
     private final BitSet objects = new BitSet();
@@ -48,29 +50,28 @@ final class JsonScanner {
     private int nextQuote;
     private int nextBackslash;
 
-    private JsonScanner(String text, Known known) {
+    private JsonScanner(String text, int start, int limit, Known known) {
         this.text = text;
+        this.position = start;
+        this.limit = limit;
         this.known = known;
     }
 
-    /** Returns a scanner for a text that {@link #validate} has accepted, or for a value in it. */
-    static JsonScanner ofValid(String text) {
-        return new JsonScanner(text, Known.VALID);
+    /** Returns a scanner for the value between two offsets of a text that has passed validation. */
+    static JsonScanner ofValid(String text, int start, int end) {
+        return new JsonScanner(text, start, end, Known.VALID);
+    }
+
+    /** Returns a scanner that validates the first {@code length} bytes of a text in UTF-8. */
+    static JsonScanner ofUtf8(byte[] utf8, int length) throws CharacterCodingException {
+        Known known = Utf8.hasControlCharacter(utf8, length) ? Known.NOTHING : Known.PRINTABLE;
+        String text = Utf8.decode(utf8, length);
+        return new JsonScanner(text, 0, text.length(), known);
     }
 
     /** Validates a text, and returns it without the white space around its value. */
     static String validate(String text) {
-        return validate(text, Known.NOTHING);
-    }
-
-    /** Like {@link #validate(String)}, for the first {@code length} bytes of a text in UTF-8. */
-    static String validate(byte[] utf8, int length) throws CharacterCodingException {
-        Known known = Utf8.hasControlCharacter(utf8, length) ? Known.NOTHING : Known.PRINTABLE;
-        return validate(Utf8.decode(utf8, length), known);
-    }
-
-    private static String validate(String text, Known known) {
-        JsonScanner scanner = new JsonScanner(text, known);
+        JsonScanner scanner = new JsonScanner(text, 0, text.length(), Known.NOTHING);
         scanner.nextValue();
         String value = scanner.token();
         scanner.next();
@@ -137,6 +138,17 @@ final class JsonScanner {
         }
         start = firstStart;
         return first;
+    }
+
+    /** Returns whether the value that comes next is an object. */
+    boolean isBeforeObject() {
+        skipWhiteSpace();
+        return peek() == '{';
+    }
+
+    /** Returns the whole text, which the offsets refer to. */
+    String text() {
+        return text;
     }
 
     /** Returns the offset of the current token. */
@@ -351,7 +363,7 @@ final class JsonScanner {
     }
 
     private int peek() {
-        return position < text.length() ? text.charAt(position) : END_OF_TEXT;
+        return position < limit ? text.charAt(position) : END_OF_TEXT;
     }
 
     private boolean accept(char c) {

@@ -17,6 +17,7 @@ final class Keys {
     /**
      * A key as a read has found it.
      *
+     * @param entry its value is a {@linkplain Json#view view} of the response
      * @param expires whether the key has a time to live
      */
     record Found(Entry entry, boolean expires) {}
@@ -29,7 +30,7 @@ final class Keys {
         if (!findFlag(result, "found").orElseThrow(Keys::unexpectedResult)) {
             return Optional.empty();
         }
-        Entry entry = parseEntry(key, result).orElseThrow(Keys::unexpectedResult);
+        Entry entry = viewEntry(key, result).orElseThrow(Keys::unexpectedResult);
         return Optional.of(new Found(entry, result.get("expires_ms").isPresent()));
     }
 
@@ -76,8 +77,17 @@ final class Keys {
 
     /** Returns the entry that an object describes, or empty if that lacks a member. */
     static Optional<Entry> parseEntry(String key, Json object) {
+        return viewEntry(key, object).map(Keys::detach);
+    }
+
+    /** Returns an equal entry that does not keep its response in memory. */
+    static Entry detach(Entry entry) {
+        return new Entry(entry.key(), entry.value().detach(), entry.modified());
+    }
+
+    private static Optional<Entry> viewEntry(String key, Json object) {
         long modified = object.number("modified").orElse(0);
-        return object.get("value").filter(value -> modified > 0).map(value -> new Entry(key, value, modified));
+        return object.view("value").filter(value -> modified > 0).map(value -> new Entry(key, value, modified));
     }
 
     /** Returns the decoded value, or empty if there is no entry or its value is JSON's null. */

@@ -94,7 +94,7 @@ public final class RaftdClient implements AutoCloseable {
      * @return the entry; empty if the key is absent
      */
     public Optional<Entry> entry(String key, Option... options) {
-        return read(key, parse("entry", options, STALE));
+        return read(key, parse("entry", options, STALE)).map(Keys::detach);
     }
 
     /**
