@@ -170,7 +170,6 @@ static void write_quota(struct exposition *text, const struct node_quota_status 
 static void write_machine(struct exposition *text, const struct api *api, const struct node_status *status) {
     exposition_begin(text, "raftd_apply_duration_seconds", "histogram", "How long it took to apply one log entry.");
     exposition_histogram(text, NULL, &node_measures(api->node)->apply, FIRST_OF_APPLYING);
-    /* See [work](capacity.md#cpu-usage). */
     exposition_counter(text, "raftd_work_total", "Work of the event loop: keys visited, and units of 256 bytes.",
                        node_measures(api->node)->work);
     exposition_gauge(text, "raftd_work_turn_max", "The most work that one turn of the event loop has done.",
@@ -292,7 +291,7 @@ static void write_queues(struct exposition *text, const struct api *api, const s
     exposition_gauge(text, "raftd_queries_waiting", "Queries accepted and not yet answered.", status->queries_waiting);
     exposition_gauge(text, "raftd_peer_requests_waiting", "Requests to other nodes that have no answer yet.",
                      status->calls);
-    /* See [memory](capacity.md#memory-usage-ram). */
+    /* See [memory](limits.md#for-clients). */
     exposition_gauge(text, "raftd_client_memory_bytes", "Memory that this node holds for its clients.",
                      api->account.used + api->anonymous.used);
     exposition_gauge(text, "raftd_client_memory_peak_bytes", "Highest value of raftd_client_memory_bytes since the start.",

@@ -21,8 +21,8 @@ from terminal import Terminal
 
 BUILD = os.path.dirname(os.path.abspath(RAFTD))
 RECIPE = manual.page("docs/backup.md", "Undo a mistake: recover deleted keys or a point in time").partition("\n### ")[2]
-FIND_BY_TIME = manual.find_block(RECIPE, "journalctl")
-RECIPE_BLOCKS = [block for block in re.findall(r"^```sh\n(.*?)^```$", RECIPE, re.MULTILINE | re.DOTALL) if block != FIND_BY_TIME]
+FIND_BY_TIME = manual.find_block(manual.page("server/package/node/README.md"), "journalctl")
+RECIPE_BLOCKS = re.findall(r"^```sh\n(.*?)^```$", RECIPE, re.MULTILINE | re.DOTALL)
 
 
 def put(node: Node, key: str, value: object = 1) -> int:

@@ -56,8 +56,9 @@ class ReleaseTest(PodsTest):
         return self.helm("install", name, chart, "--wait", "--timeout", "10m", *set_values([*BASE_VALUES, *values]))
 
     def follow_guide(self, text, **variables):
-        """Runs the guide's only block of commands that contains the text, or else its only such command in a table. Returns the output."""
-        guide = read("docs", "kubernetes.md")
+        """Runs the only block of commands in the guide and the chart's README that contains the text, or else the only such command in a
+        table. Returns the output."""
+        guide = read("docs", "kubernetes.md") + read(CHART, "README.md")
         blocks = [block for block in re.findall(r"```sh\n(.*?)```", guide, re.DOTALL) if text in block]
         [block] = blocks or [command for command in re.findall(r"(?m)^\| `(.*?)` \|", guide) if text in command]
         functions = [f'{program}() {{ timeout 10m {program} --namespace {self.namespace} "$@"; }}' for program in ("helm", "kubectl")]

@@ -86,7 +86,7 @@ class GuidesTest(FleetTest):
     def find_mistake_by_time(self) -> None:
         """Searches a whole year, so that the write cannot miss the period."""
         year = self.desk.run("date -u +%Y; raftctl put app/a 1 >/dev/null; raftctl del --prefix app/ >/dev/null 2>&1")
-        block = manual.find_block(manual.page("docs/backup.md"), "journalctl").replace("2026-11-23T09:1", year)
+        block = manual.find_block(manual.page("server/package/node/README.md"), "journalctl").replace("2026-11-23T09:1", year)
         shown = manual.list_shown_lines(block)[0]
         self.wait_for_output(self.desk, block, shown[shown.index('"outcome"'):])
 

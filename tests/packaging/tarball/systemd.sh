@@ -126,9 +126,9 @@ check "the script and the package do not mix"
 run 'apt-get purge -y raftd; apt-get install -y ./raftd_*.deb; echo RAFTD_ID=1 >/etc/default/raftd
     install -d -o raftd -g raftd /srv/backups'
 expect OK 'raftctl --timeout 60s put color red'
-run "$(sed -n '/&& systemctl stop raftd/,/systemctl enable/p' docs/install-reference.md)" || fail "the move to the tarball"
+run "$(sed -n '/&& systemctl stop raftd/,/systemctl enable/p' server/package/README.md)" || fail "the move to the tarball"
 expect '^raftd:raftd$' 'stat -c %U:%G /srv/backups'
 expect '^red$' 'grep -x RAFTD_ID=1 /etc/default/raftd && /usr/local/bin/raftctl --timeout 60s get color'
-run "$(grep -A1 '^/usr/local/share/raftd/install.sh --uninstall' docs/install-reference.md)" || fail "the move to the package"
+run "$(grep -A1 '^/usr/local/share/raftd/install.sh --uninstall' server/package/README.md)" || fail "the move to the package"
 expect '^red$' 'grep -x RAFTD_ID=1 /etc/default/raftd && /usr/bin/raftctl --timeout 60s get color'
 check "a node moves from the package to the tarball and back, with its data"
