@@ -28,8 +28,9 @@ export class PromptView {
         return text.trim();
     }
 
-    run() {
-        this.query = this.toQuery(this.text.value);
+    /** @param {string} [text] */
+    run(text = this.text.value) {
+        this.query = this.toQuery(text);
         this.rows.replaceChildren();
         this.panel.restart();
     }

@@ -15,6 +15,11 @@ const schemaQuery = JSON.stringify({
 });
 /** @param {string} name */
 const quote = (name) => `"${name.replaceAll('"', '""')}"`;
+/**
+ * SQLite takes a name in double quotes as a string if no column has it, but never one in backticks.
+ * @param {string} name
+ */
+const quoteColumn = (name) => `\`${name.replaceAll("`", "``")}\``;
 
 /**
  * A cell is null, a number, {"blob":"00ff"} or a string.
@@ -47,7 +52,7 @@ export function showRows({ columns, rows }) {
  * @param {string} name
  */
 function shorten(name) {
-    const column = quote(name);
+    const column = quoteColumn(name);
     const blobSize = `'blob of '||length(${column})||' bytes'`;
     const shortened = `iif(typeof(${column})='blob',${blobSize},substr(${column},1,${longestFetched})||'…')`;
     return `iif(length(${column})>${longestFetched},${shortened},${column}) ${column}`;
@@ -56,8 +61,13 @@ function shorten(name) {
 export class TablesView extends PromptView {
     /** @type {string | undefined} */
     statement;
+    /** @type {string | undefined} */
+    name; // The chosen table.
     /** @type {[name: string, definition: string][] | undefined} */
     tables;
+    /** @type {string | undefined} */
+    schema; // The JSON text of `tables`.
+    submitted = ""; // The statement whose rows are shown.
 
     /** @param {DataPanel} panel */
     constructor(panel) {
@@ -81,28 +91,40 @@ export class TablesView extends PromptView {
         return JSON.stringify({ sql: isBrowsing ? sql.replace("*", () => this.columns) : sql });
     }
 
+    /** @param {string} [sql] */
+    run(sql = this.text.value) {
+        this.submitted = sql;
+        super.run(sql);
+    }
+
     get queries() {
         return [schemaQuery, ...super.queries];
     }
 
     /** @param {boolean} [isAgain] */
-    async choose(isAgain) {
+    choose(isAgain) {
         if (!this.tables?.length) return;
-        const { path } = readDataAddress();
-        const [name, definition = ""] = this.tables.find(([one]) => !path || one === path) ?? [path];
-        const statement = `SELECT * FROM ${quote(name)} LIMIT 100 OFFSET 0`;
-        if (statement === this.statement && !isAgain) return;
-        this.statement = statement;
+        const name = readDataAddress().path || this.tables[0][0];
+        if (name === this.name && !isAgain) return;
+        this.name = name;
+        this.columns = "*";
+        this.text.value = this.submitted = this.statement = `SELECT * FROM ${quote(name)} LIMIT 100 OFFSET 0`;
+        this.refresh();
+    }
+
+    // Reads the columns of the chosen table, and repeats the submitted statement.
+    async refresh() {
+        const { name, schema } = this;
         const head = await queryObject({ sql: `SELECT * FROM ${quote(name)} LIMIT 0` }).catch(() => null);
-        if (statement !== this.statement) return;
+        if (name !== this.name || schema !== this.schema) return;
         const columns = head?.columns.map(shorten).join();
         this.columns = columns?.length < 8000 ? columns : "*"; // The query is part of a URL.
         for (const link of this.nav.children) {
             link.ariaCurrent = link.getAttribute("href") === makeDataAddress(name) ? "true" : null;
         }
+        const [, definition = ""] = this.tables.find(([one]) => one === name) ?? [];
         setPlain(this.node.querySelector("code"), reveal(definition));
-        this.text.value = statement;
-        this.run();
+        this.run(this.submitted);
     }
 
     /**
@@ -118,10 +140,13 @@ export class TablesView extends PromptView {
 
     /** @param {string} rows */
     showTables(rows) {
-        if (rows === JSON.stringify(this.tables)) return;
+        if (rows === this.schema) return;
+        this.schema = rows;
         this.tables = JSON.parse(rows);
         this.nav.replaceChildren(...this.tables.map(([name]) => make("a", { href: makeDataAddress(name) }, reveal(name))));
         if (!this.query) this.rows.replaceChildren(makeEmpty("No tables.", "Create one in the Console."));
-        if (this.text.value === (this.statement ?? "")) this.choose(true);
+        const isUntouched = [this.text.value, this.submitted].every((sql) => sql === (this.statement ?? ""));
+        if (isUntouched && this.tables.length > 0) this.choose(true);
+        else if (this.name !== undefined) this.refresh();
     }
 }
