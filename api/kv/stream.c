@@ -9,6 +9,7 @@
 #include "api/submit/submit.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
+#include "server/json/verbatim.h"
 
 #include <stdlib.h>
 
@@ -48,6 +49,9 @@ static void write_put(struct json_writer *out, const struct kv_stream *source, c
     kv_write_entry_members(out, &shown, true);
     if (source->with_meta) {
         kv_write_expiry(out, entry);
+    }
+    if (source->with_meta && source->is_json) {
+        verbatim_write(out, entry->value);
     }
 }
 

@@ -3,6 +3,7 @@
 #include "server/base/memory.h"
 #include "server/json/base64.h"
 #include "server/json/utf8.h"
+#include "server/json/verbatim.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -46,9 +47,9 @@ bool entry_parse_int64(struct json_span number, uint64_t *out_number) {
 }
 
 const char *entry_parse(struct json_span object, struct entry_buffers *buffers, struct entry *out_entry) {
-    enum { KEY, VALUE, KEY_BASE64, VALUE_BASE64, TTL, AT, LEASE, MODIFIED, MEMBERS };
-    static const char *const names[MEMBERS] = {"key",    "value", "key_base64", "value_base64",
-                                               "ttl_ms", "at_ms", "lease",      "modified"};
+    enum { KEY, VALUE, KEY_BASE64, VALUE_BASE64, TTL, AT, LEASE, MODIFIED, VERBATIM, MEMBERS };
+    static const char *const names[MEMBERS] = {"key",   "value", "key_base64", "value_base64", "ttl_ms",
+                                               "at_ms", "lease", "modified",   "verbatim"};
     struct json_span members[MEMBERS] = {0}, name, member;
     if (json_type(object) != JSON_OBJECT) {
         return "an entry must be a JSON object";
@@ -74,6 +75,10 @@ const char *entry_parse(struct json_span object, struct entry_buffers *buffers, 
     if (!out_entry->is_json && members[VALUE_BASE64].data != NULL &&
         !entry_decode_base64(members[VALUE_BASE64], &buffers->value, &out_entry->value)) {
         return "\"value_base64\" is not base64";
+    }
+    if (out_entry->is_json && members[VERBATIM].data != nullptr && json_type(members[VERBATIM]) == JSON_STRING) {
+        const struct json_span text = entry_decode_string(members[VERBATIM], &buffers->value);
+        out_entry->value = verbatim_matches(text, out_entry->value) ? text : out_entry->value;
     }
     if (members[TTL].data != NULL &&
         (!entry_parse_int64(members[TTL], &out_entry->ttl_ms) || (int64_t)out_entry->ttl_ms <= 0)) {
@@ -132,6 +137,9 @@ void entry_write_line(struct json_writer *writer, const struct entry *entry) {
     json_write_member_text(writer, "op", entry->ttl_ms > 0 ? "set" : "put");
     entry_write_members(writer, entry);
     json_write_optional_uint64(writer, "ttl_ms", entry->ttl_ms);
+    if (entry->is_json) {
+        verbatim_write(writer, entry->value);
+    }
     entry_write_timer(writer, entry);
     if (entry->ttl_ms > 0 && entry->lease != 0) {
         char id[sizeof "-9223372036854775808"];

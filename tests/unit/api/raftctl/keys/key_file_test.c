@@ -84,6 +84,11 @@ static const struct {
     {READER_EXPORT,
      "{\"key\":\"a\",\"value\":null}\n\n{\"op\":\"set\",\"key_base64\":\"Yg==\",\"value_base64\":\"eA==\",\"ttl_ms\":5}\n",
      "1:a=null;3:b=x/5;"},
+    {READER_EXPORT, "{\"op\":\"put\",\"key\":\"a\",\"value\":[  1 ],\"verbatim\":\"[\\r\\n1\\n]\"}", "1:a=[\r\n1\n];"},
+    {READER_EXPORT, "{\"op\":\"put\",\"key\":\"a\",\"value\":[ 2],\"verbatim\":\"[\\n1]\"}", "1:a=[ 2];"},
+    {READER_EXPORT, "{\"op\":\"put\",\"key\":\"a\",\"value\":[1],\"verbatim\":\"[1]\\n\"}", "1:a=[1];"},
+    {READER_EXPORT, "{\"op\":\"put\",\"key\":\"a\",\"value\":[\" \"],\"verbatim\":\"[\\\"\\n\\\"]\"}", "1:a=[\" \"];"},
+    {READER_EXPORT, "{\"op\":\"put\",\"key\":\"a\",\"value\":1,\"verbatim\":7}", "1:a=1;"},
     {READER_EXPORT, "{\n \"key\": \"a\",\n \"op\": \"put\",\n \"value\": 1\n}\n", "1:a=1;"},
     {READER_EXPORT,
      "{\"grant\":{\"ID\":\"-7\",\"TTL\":\"9\"}}\n{\"put\":{\"key\":\"YQ==\",\"value\":\"eA==\",\"lease\":\"-7\"}}\n"
