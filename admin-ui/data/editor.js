@@ -13,7 +13,7 @@ import { leaseHex, refreshLease, timeLeft } from "./leases.js";
 import { reviewChange } from "./review.js";
 import { makeCover, makeNote, showBinary } from "./show.js";
 import { TextField } from "./text.js";
-import { isBinary, toBytes } from "./value.js";
+import { fromJson, isBinary, toBytes } from "./value.js";
 
 const emptyValue = { text: "", isJson: false };
 
@@ -28,6 +28,7 @@ export class KeyEditor {
     isRevealed;
     /** @type {boolean} */
     isHistory;
+    prefix = ""; // The initial name of a new key.
 
     /** @param {HTMLElement} node @param {KeyStore} store @param {KeysView} view */
     constructor(node, store, view) {
@@ -55,6 +56,7 @@ export class KeyEditor {
             "as-text": () => this.field.setJson(false),
             "as-json": () => this.field.setJson(true),
             discard: () => this.reload(),
+            indent: () => this.field.indent(),
             remove: () => this.write("Delete"),
         };
         for (const [name, act] of Object.entries(actions)) this.part(name).addEventListener("click", act);
@@ -63,10 +65,16 @@ export class KeyEditor {
             event.preventDefault();
             this.save();
         });
+        addEventListener("beforeunload", (event) => this.hasDrafts && event.preventDefault());
     }
 
     get isEdited() {
-        return this.isEditable && (this.field.isChanged || this.fields.seconds.value !== "");
+        const { key, seconds } = this.fields;
+        return this.isEditable && (this.field.isChanged || seconds.value !== "" || key.value !== this.prefix);
+    }
+
+    get hasDrafts() {
+        return this.drafts.size > 0 || Boolean(this.isEdited);
     }
 
     get mayWrite() {
@@ -84,6 +92,7 @@ export class KeyEditor {
                 key: this.fields.key.value,
                 text: this.fields.text.value,
                 isJson: this.field.isJson,
+                seconds: this.fields.seconds.value,
             });
         }
         this.id = this.seen = this.reading = this.latest = undefined;
@@ -91,7 +100,9 @@ export class KeyEditor {
         this.node.ariaBusy = null;
         this.node.hidden = true;
         this.field.load(emptyValue, false);
-        for (const name of ["view", "past-values"]) this.part(name).replaceChildren();
+        this.fields.key.value = this.fields.seconds.value = "";
+        this.heading.replaceChildren();
+        for (const name of ["notice", "pairs", "view", "past-values"]) this.part(name).replaceChildren();
     }
 
     /**
@@ -108,8 +119,7 @@ export class KeyEditor {
         const draft = this.drafts.get(id);
         this.drafts.delete(id);
         this.node.hidden = false;
-        this.fields.key.value = draft?.key ?? prefix;
-        this.setNotice();
+        this.prefix = prefix;
         setPlain(this.heading, id === undefined ? "New key" : this.store.label(id));
         this.part("content").hidden = true;
         this.offerTabs();
@@ -174,8 +184,8 @@ export class KeyEditor {
         const isText = !isCovered && !isBinary(value) && (seen !== undefined || this.mayWrite);
         this.seen = seen;
         this.isEditable = isText && this.mayWrite;
-        fields.seconds.value = "";
-        fields.seconds.placeholder = seen?.endsMs ? "as before" : "never";
+        fields.key.value = draft?.key ?? this.prefix;
+        fields.seconds.value = draft?.seconds ?? "";
         fields.key.disabled = id !== undefined;
         fields.text.readOnly = !this.isEditable;
         const visible = {
@@ -194,12 +204,12 @@ export class KeyEditor {
         const isJsonText = isText && (this.store.isEtcd ? isDocument(value.text) : value.isJson);
         this.field.load(isText ? value : emptyValue, isJsonText, draft);
         this.showTab(this.isHistory);
-        if (!draft) markSent(this.form, true);
     }
 
     showFacts() {
         const { seen } = this;
         const object = seen && describeObject(this.id, seen.value);
+        this.fields.seconds.placeholder = seen?.endsMs ? "as before" : "never";
         this.timeLeft = make("span");
         const facts = seen && [
             ["Kind", reveal(object?.kind ?? "")],
@@ -270,10 +280,12 @@ export class KeyEditor {
         this.part("as-text").ariaPressed = String(!field.isJson);
         this.part("as-json").ariaPressed = String(field.isJson);
         this.part("discard").hidden = !this.isEdited;
+        this.part("indent").hidden = field.indented === null;
         this.part("save").ariaDisabled = String(Boolean((this.seen && !this.isEdited) || (field.isJson && field.error)));
         setPlain(this.part("save"), this.seen ? "Save" : "Create");
         const isWritable = this.store.allows("write", this.store.toId(fields.key.value));
         fields.key.setCustomValidity(isWritable ? "" : "This key is in no writable prefix.");
+        markSent(this.form, !this.hasDrafts);
     }
 
     /**
@@ -287,7 +299,9 @@ export class KeyEditor {
         const hasSameVersion = entry && entry.version === seen?.version;
         const isUnchanged = hasSameVersion && (entry.version || entry.value?.text === seen.value.text || !entry.value);
         if (isUnchanged) {
+            const hasGainedTtl = entry.endsMs && !seen.endsMs; // By a touch, which keeps the version.
             seen.endsMs = entry.endsMs;
+            if (hasGainedTtl) this.showFacts();
             this.node.querySelector('.notice [data-tone="warn"]')?.remove();
             return;
         }
@@ -304,25 +318,33 @@ export class KeyEditor {
         if (field.isJson && field.error) return field.goToError();
         if (this.seen && !this.isEdited) return this.setNotice("idle", "Nothing has changed.");
         const isJson = field.isJson && !store.isEtcd;
-        const text = isJson ? field.text.trim() : field.text.toWellFormed();
+        const text = field.text.toWellFormed();
+        const value = isJson ? fromJson(text.trim()) : { text, isJson };
+        const notes = [
+            isJson && text.trim() !== text && "White space around JSON is not stored. To keep it, choose Text.",
+            isJson && !value.isJson && "A JSON string is stored as text, without its quotes.",
+        ];
         const expiry = fields.seconds.value === "" ? undefined : { ttlMs: 1000 * Number(fields.seconds.value) };
-        this.write(this.seen ? "Save" : "Create", { text, isJson }, expiry);
+        this.write(this.seen ? "Save" : "Create", value, expiry, notes.filter(Boolean));
     }
 
     /**
-     * Deletes the key if `value` is undefined.
+     * Deletes the key if `value` is undefined. Without `notes`, the write is not that of the form, and discards its edit.
      * @param {string} verb
      * @param {Value} [value]
      * @param {Expiry} [expiry]
+     * @param {string[]} [notes]
      */
-    async write(verb, value, expiry) {
+    async write(verb, value, expiry, notes = this.isEdited ? ["Your unsaved edit is discarded."] : []) {
         const opened = this.id;
         const id = opened ?? this.store.toId(this.fields.key.value);
         this.isWriting = true;
-        const change = { verb, id, value, seen: this.seen, expiry, isRevealed: this.isRevealed };
+        const change = { verb, id, value, seen: this.seen, expiry, isRevealed: this.isRevealed, notes };
         const done = await reviewChange(this.store, change);
         this.isWriting = false;
-        if (!done || this.id !== opened) return;
+        if (!done) return;
+        this.drafts.delete(opened); // The browser's Back may have closed the key meanwhile.
+        if (this.id !== opened || this.node.hidden) return this.updateForm();
         this.id = id;
         this.latest = undefined;
         this.isHistory = this.isEditable = false;

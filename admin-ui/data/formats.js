@@ -1,8 +1,8 @@
 // Reads the files to import (docs/page.md). Errors are TextErrors.
 
 import { items, members } from "../raw.js";
-import { fail, matchAt, skipSpace, skipValue } from "./json.js";
-import { fromBase64, fromJson } from "./value.js";
+import { fail, findError, matchAt, skipSpace, skipValue } from "./json.js";
+import { fromBase64, fromJson, toOneLine } from "./value.js";
 
 /**
  * Returns the text without a byte order mark, and with LF as the line end.
@@ -111,7 +111,7 @@ function* readDotenv(text, addLoss) {
  * @property {{key?: string}} [put]
  */
 
-const lineMember = /^(op|(key|value)(_base64)?|ttl_ms|at_ms|lease)$/;
+const lineMember = /^(op|(key|value)(_base64)?|verbatim|ttl_ms|at_ms|lease)$/;
 // LockFlagValue and SemaphoreFlagValue. Consul keeps such a key after its release, which raftd would take for held.
 const consulLockFlags = [0x2ddccbc058a50c18n, 0xe0f69a2baa414de0n].map(String);
 
@@ -125,6 +125,16 @@ function readBase64(base64, at) {
     } catch {
         return fail("expected base64", at);
     }
+}
+
+/**
+ * Returns the value of a line of an export. `verbatim` has its line breaks, and counts unless the value was edited.
+ * @param {string} json
+ * @param {unknown} verbatim
+ */
+function readValue(json, verbatim) {
+    const isCurrent = typeof verbatim === "string" && toOneLine(verbatim) === json && !findError(verbatim);
+    return fromJson(isCurrent ? verbatim : json);
 }
 
 /**
@@ -196,7 +206,7 @@ function readEntry(json, at, { format, leases, addLoss }) {
     const isTtlValid = /^[1-9]\d*$/.test(ttlMs ?? 1);
     if (!isValid || !isTtlValid) fail('expected "key", "value", and perhaps a whole "ttl_ms" above 0', at);
     if ("at_ms" in entry) addLoss("a service's timer would become a plain key, and never run", at);
-    const value = "value" in entry ? fromJson(members(json).value) : readBase64(value64, at);
+    const value = "value" in entry ? readValue(members(json).value, entry.verbatim) : readBase64(value64, at);
     return { key: key64 ? readBase64(key64, at) : { text: key }, value, isUntyped: !("value" in entry), ttlMs, lease, at };
 }
 

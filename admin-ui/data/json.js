@@ -5,7 +5,7 @@ import { layOut, string } from "../raw.js";
 const space = /[ \t\r\n]*/y;
 const stringStart = /"[^"\\\0-\x1f]*(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})[^"\\\0-\x1f]*)*/y;
 const scalar = /(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null)(?![\w.])/y;
-const shortestUnfolded = 40;
+const longestFlat = 40; // Characters of a document that needs no indentation.
 
 /**
  * Throws a TextError: an Error with the offset `at` in a text.
@@ -116,36 +116,23 @@ export function locate(text, offset) {
 }
 
 /**
- * Returns valid JSON on one line. `gap` follows each comma and colon.
- * @param {string} json
- * @param {string} gap
- */
-function joinLines(json, gap) {
-    return json.replace(new RegExp(`(${string})|([,:])|\\s+`, "g"), (all, text, sign) => text ?? (sign ? sign + gap : ""));
-}
-
-/**
- * Returns {text, restore} if the text is a document on one line, and restore(text) returns exactly that line. Otherwise
- * null.
- * @param {string} line
- * @returns {?{text: string, restore: (text: string) => string}}
- */
-export function unfold(line) {
-    const body = line.trimEnd();
-    if (body.length <= shortestUnfolded || body.includes("\n") || !isDocument(body)) return null;
-    const gap = ["", " "].find((one) => joinLines(body, one) === body);
-    if (gap === undefined) return null;
-    return {
-        text: layOut(joinLines(body, " "), shortestUnfolded),
-        restore: (text) => joinLines(text, gap) + line.slice(body.length),
-    };
-}
-
-/**
- * Puts each item of a document on its own line.
+ * Returns true for a long document on one line.
  * @param {string} text
  */
-export const spread = (text) => (isDocument(text) ? layOut(joinLines(text, " "), 0).replace(/\n\n */g, "") : text);
+export const isFlat = (text) => text.length > longestFlat && !/[\r\n]/.test(text.trim()) && isDocument(text);
+
+const stringOrGap = new RegExp(`(${string})|([,:])|\\s+`, "g");
+
+/**
+ * Puts each item of a document on its own line. Returns any other text, and a very long one, unchanged.
+ * @param {string} text
+ */
+export function indent(text) {
+    if (!isDocument(text)) return text;
+    const line = text.replace(stringOrGap, (all, quoted, sign) => quoted ?? (sign ? `${sign} ` : ""));
+    const lines = layOut(line, 0);
+    return lines === line ? text : lines.replace(/\n\n */g, "");
+}
 
 const colouredToken = new RegExp(
     `(${string}(?=\\s*:))|(${string})|(?<![\\w.])(?:-?\\d[\\w.+-]*|(?:true|false|null)\\b)`,

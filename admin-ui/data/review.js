@@ -6,7 +6,7 @@ import { duration, plural } from "../format.js";
 import { makeButton, makeCommand, showDialog } from "../parts.js";
 import { queryObject, runWrite } from "./client.js";
 import { isSecret } from "./kubernetes.js";
-import { coverIf, makeNote, showDifference } from "./show.js";
+import { coverIf, makeNote, showExactDifference } from "./show.js";
 
 export const growthMax = 1.1; // A number of keys that has grown more since it was shown needs another confirmation.
 
@@ -88,11 +88,14 @@ export function showCommand(request) {
 }
 
 /**
+ * `keep_ttl` has the feature level of the history. Below it, the key gets the time that it has left now.
+ * @param {KeyStore} store
  * @param {Entry | undefined} seen
  * @returns {Expiry}
  */
-function keepExpiry(seen) {
+function keepExpiry(store, seen) {
     if (!seen?.endsMs) return { lease: seen?.lease };
+    if (store.hasHistory) return { keepsTtl: true };
     return { ttlMs: Math.max(1, Math.ceil((seen.endsMs - performance.now()) / 1000)) * 1000 };
 }
 
@@ -101,11 +104,13 @@ function keepExpiry(seen) {
  * @param {Value | undefined} value
  * @param {Expiry} expiry
  */
-function listEffects(seen, value, { ttlMs }) {
+function listEffects(seen, value, { ttlMs, keepsTtl, lease }) {
     return [
         value && seen && value.isJson !== seen.value.isJson && `The value becomes ${value.isJson ? "JSON" : "text"}.`,
         value && ttlMs && `The key expires in ${duration(ttlMs / 1000)}.`,
-        value && !ttlMs && seen?.endsMs && "The key no longer expires.",
+        value && keepsTtl && "The key keeps the time that it has left.",
+        value && lease && "The key keeps its lease.",
+        value && !ttlMs && !keepsTtl && !lease && (seen?.endsMs || seen?.lease) && "The key no longer expires.",
     ].filter(Boolean);
 }
 
@@ -113,19 +118,19 @@ function listEffects(seen, value, { ttlMs }) {
  * Writes `value`, or deletes the key if that is undefined. `seen` is the entry that the user has seen. Without
  * `expiry`, the key keeps its own. Resolves to false if the user has cancelled.
  * @param {KeyStore} store
- * @param {{verb: string, id: string, value?: Value, seen?: Entry, expiry?: Expiry, isRevealed: boolean}} change
+ * @param {KeyWrite} change
  * @returns {Promise<boolean>}
  */
-export async function reviewChange(store, { verb, id, value, seen, expiry, isRevealed }) {
+export async function reviewChange(store, { verb, id, value, seen, expiry, isRevealed, notes }) {
     const dialog = new ActionDialog(`${verb} ${store.label(id)}`);
     let isDone = false;
     /** @param {Entry | undefined} current @param {boolean} isConflict */
     const show = (current, isConflict) => {
-        const ends = expiry ?? keepExpiry(current);
+        const ends = expiry ?? keepExpiry(store, current);
         const request = value ? store.saveRequest(id, value, current, ends) : store.deleteRequest(id, current);
         const makeDetails = () => [
-            ...(isConflict && seen && current ? [showDifference("Their change", seen.value, current.value)] : []),
-            showDifference(value ? "Your change" : "Deleted value", current?.value, value),
+            ...(isConflict && seen && current ? [showExactDifference("Their change", seen.value, current.value)] : []),
+            showExactDifference(value ? "Your change" : "Deleted value", current?.value, value),
             showCommand(request),
         ];
         const isHidden = [seen?.value, current?.value, value].some((one) => one && isSecret(id, one)) && !isRevealed;
@@ -133,7 +138,7 @@ export async function reviewChange(store, { verb, id, value, seen, expiry, isRev
         const happened = !current ? "The key has been deleted, or has expired." : rivalWrite;
         dialog.body.replaceChildren(
             ...(isConflict ? [make("div", { role: "alert" }, makeNote("warn", `Nothing was changed. ${happened}`))] : []),
-            ...listEffects(current ?? seen, value, ends).map((words) => make("p", {}, words)),
+            ...[...listEffects(current ?? seen, value, ends), ...notes].map((words) => make("p", {}, words)),
             coverIf(isHidden, makeDetails),
         );
         const write = async () => {

@@ -5,7 +5,7 @@ import { bytes, number, plural } from "../format.js";
 import { makeButton, makeTag } from "../parts.js";
 import { isJson, readable, reveal } from "../raw.js";
 import { countEqualEnds, findChanges, splitLines } from "./diff.js";
-import { spread, unfold } from "./json.js";
+import { indent, isFlat } from "./json.js";
 import { describeObject, isSecret } from "./kubernetes.js";
 import { fromByteString, isBinary, toBytes, toByteString, toHex } from "./value.js";
 
@@ -125,16 +125,11 @@ function listBinaryLines(value) {
     return parts.map((part) => (/^[ -~]{4}/.test(part) ? part : `‹${toHex(fromByteString(part))}›`));
 }
 
-/**
- * If one value is long JSON on one line, lays out both alike, unless that would hide the difference.
- * @param {(Value | undefined)[]} values
- */
+/** @param {(Value | undefined)[]} values */
 function listLines(values) {
     const hasBinary = values.some((value) => value && isBinary(value));
     if (hasBinary) return values.map((value) => (value ? listBinaryLines(value) : []));
-    const texts = values.map((value) => value?.text ?? "");
-    const unfolded = texts.some(unfold) ? texts.map(spread) : texts;
-    return (unfolded[0] === unfolded[1] ? texts : unfolded).map(splitLines);
+    return values.map((value) => splitLines(value?.text ?? ""));
 }
 
 /**
@@ -191,13 +186,13 @@ function* eachRow(old, now, changes) {
 }
 
 /**
- * A value is undefined if the key is absent.
+ * Compares the lines as they are stored. A value is undefined if the key is absent.
  * @param {string} title
  * @param {Value | undefined} before
  * @param {Value | undefined} after
  * @returns {HTMLElement}
  */
-export function showDifference(title, before, after) {
+export function showExactDifference(title, before, after) {
     const [old, now] = listLines([before, after]);
     const changes = findChanges(old, now);
     const sameness = before && after ? "the content is the same" : "the value is empty";
@@ -208,4 +203,19 @@ export function showDifference(title, before, after) {
         list.append(list.childElementCount < diffRows ? row : makeRow("i", 0, "", ["The rest is not shown."]));
     }
     return makeSection(title, list);
+}
+
+/**
+ * Like showExactDifference, but indents long JSON on one line, unless that would hide the difference.
+ * @param {string} title
+ * @param {Value | undefined} before
+ * @param {Value | undefined} after
+ * @returns {HTMLElement}
+ */
+export function showDifference(title, before, after) {
+    const areFlat = [before, after].every((value) => !value || (!isBinary(value) && isFlat(value.text)));
+    const [old, now] = [before, after].map((value) => (areFlat && value ? { text: indent(value.text) } : undefined));
+    const isIndented = areFlat && old?.text !== now?.text && (old ?? now).text !== (before ?? after).text;
+    if (isIndented) return showExactDifference(`${title} (shown indented)`, old, now);
+    return showExactDifference(title, before, after);
 }

@@ -6,7 +6,7 @@ import { items, members, reveal, textWords } from "../raw.js";
 import { addParameter, makeProposal, makeWrite, queryObject, readPath, runQuery, send } from "./client.js";
 import {
     decodeUtf8, encodeUtf8, fromBase64, fromBytes, fromByteString, fromJson, isBinary, toBase64, toBytes, toByteString,
-    toJson,
+    toJson, toOneLine,
 } from "./value.js";
 
 export const longestListed = 500; // Bytes of a value in a list.
@@ -150,7 +150,8 @@ export class Store {
      * @param {Expiry} expiry
      */
     saveRequest(id, value, seen, expiry) {
-        const needsCommand = !this.pathOf(id) || expiry.lease || isBinary(value) || seen?.version === 0;
+        const keepsExpiry = expiry.lease || expiry.keepsTtl;
+        const needsCommand = !this.pathOf(id) || keepsExpiry || isBinary(value) || seen?.version === 0;
         if (needsCommand) return makeProposal(this.saveCommand(id, value, seen, expiry));
         const precondition = seen ? { "If-Match": `"${seen.version}"` } : { "If-None-Match": "*" };
         return this.putRequest(id, value, expiry.ttlMs, precondition);
@@ -272,8 +273,9 @@ class HashmapStore extends Store {
      * @param {Entry | undefined} seen
      * @param {Expiry} expiry
      */
-    saveCommand(id, value, seen, { ttlMs }) {
-        return `${this.putOperation(id, value, { ttlMs }).slice(0, -1)},"if":{${condition(seen)}}}`;
+    saveCommand(id, value, seen, { ttlMs, keepsTtl }) {
+        const set = this.putOperation(id, value, { ttlMs }).slice(0, -1);
+        return `${set}${keepsTtl ? ',"keep_ttl":true' : ""},"if":{${condition(seen)}}}`;
     }
 
     /**
@@ -288,13 +290,14 @@ class HashmapStore extends Store {
     batchCommand = (operations) => `{"op":"txn","then":[${operations}]}`;
 
     /**
-     * JSON has line ends only between tokens.
+     * A value with line breaks also has its exact text, as `verbatim`.
      * @param {Entry} entry
      */
     exportLines({ id, json, endsMs }) {
         const ttlMs = endsMs && Math.max(1, Math.round(endsMs - performance.now()));
-        const oneLine = { text: json.replace(/[\r\n]/g, " "), isJson: true };
-        return `${this.putOperation(id, oneLine, { ttlMs }, ttlMs ? "set" : "put")}\n`;
+        const text = toOneLine(json);
+        const command = this.putOperation(id, { text, isJson: true }, { ttlMs }, ttlMs ? "set" : "put");
+        return text === json ? `${command}\n` : `${command.slice(0, -1)},"verbatim":${JSON.stringify(json)}}\n`;
     }
 
     /**

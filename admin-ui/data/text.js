@@ -1,15 +1,15 @@
-// A text field for one value.
+// A text field for one value. It shows the stored text as it is, and returns the text as it was typed.
 //
 // The colours are a layer behind the transparent text of the <textarea>. It has only the visible lines, so its cost
 // does not grow with the value.
 
 import { make, setPlain } from "../dom.js";
 import { number } from "../format.js";
-import { readable } from "../raw.js";
 import { restoreLineEnds } from "./diff.js";
-import { eachToken, findError, isDocument, locate, unfold } from "./json.js";
+import { eachToken, findError, indent, isDocument, isFlat, locate } from "./json.js";
 
 const longestColouredLine = 20000;
+const longestUnwrapped = 40; // Characters of a value on one line.
 
 /**
  * @param {string} text
@@ -50,10 +50,8 @@ export class TextField {
      */
     load(value, isJson, draft) {
         this.original = value.text;
-        this.unfolded = unfold(value.text);
         this.isDocument = isDocument(value.text);
-        const text = this.unfolded?.text ?? value.text;
-        this.shown = (value.isJson ? readable(text) : text).replace(/\r\n?/g, "\n");
+        this.shown = value.text.replace(/\r\n?/g, "\n");
         this.area.value = draft?.text ?? this.shown;
         this.area.scrollTo(0, 0);
         this.wasJson = isJson;
@@ -64,11 +62,22 @@ export class TextField {
         return this.area.value !== this.shown || this.isJson !== this.wasJson;
     }
 
-    // Returns the text to store. JSON that was stored on one line returns to that form.
+    // Returns the text to store, with the line ends that the textarea has replaced.
     get text() {
+        return restoreLineEnds(this.original, this.area.value);
+    }
+
+    // Returns the text with its JSON indented, or null if that has no use.
+    get indented() {
         const text = this.area.value;
-        if (text === this.shown) return this.original;
-        return this.unfolded && !this.error ? this.unfolded.restore(text) : restoreLineEnds(this.original, text);
+        const lines = !this.area.readOnly && isFlat(text) ? indent(text) : text;
+        return lines === text ? null : lines + text.slice(text.trimEnd().length);
+    }
+
+    indent() {
+        this.area.value = this.indented;
+        this.area.focus();
+        this.update();
     }
 
     /** @param {boolean} isJson */
@@ -83,7 +92,9 @@ export class TextField {
         this.error = isChecked ? findError(text) : null;
         this.place = this.error && locate(text, Math.min(this.error.at, text.trimEnd().length));
         this.lines = text.split("\n");
-        this.isColoured = isChecked && this.lines.every((line) => line.length <= longestColouredLine);
+        // Coloured lines do not wrap, so a document on one line would be hard to read.
+        const needsWrap = this.lines.length <= 2 && this.lines[0].length > longestUnwrapped;
+        this.isColoured = isChecked && !needsWrap && this.lines.every((line) => line.length <= longestColouredLine);
         this.frame.classList.toggle("coloured", this.isColoured);
         this.area.rows = Math.min(Math.max(this.lines.length + 1, Math.ceil(text.length / 60), 6), 30);
         this.area.ariaInvalid = String(this.isJson && this.error !== null);

@@ -46,7 +46,7 @@ export const fromBase64 = (base64 = "") =>
  */
 export function fromJson(json) {
     const text = json.startsWith('"') ? JSON.parse(json) : null;
-    return text?.isWellFormed() ? { text, isJson: false } : { text: json, isJson: true };
+    return text?.isWellFormed() ? { text, isJson: false, json } : { text: json, isJson: true };
 }
 
 /** @param {Value} value */
@@ -54,7 +54,12 @@ export const toBytes = (value) => value.bytes ?? encodeUtf8(value.text);
 /** @param {Value} value */
 export const toBase64 = (value) => toBytes(value).toBase64();
 /** @param {Value} value */
-export const toJson = (value) => (value.isJson ? value.text : JSON.stringify(value.text));
+export const toJson = (value) => (value.isJson ? value.text : (value.json ?? JSON.stringify(value.text)));
+/**
+ * JSON has line breaks only between tokens, where a space means the same.
+ * @param {string} json
+ */
+export const toOneLine = (json) => json.replace(/[\r\n]/g, " ");
 
 /**
  * Protobuf can be valid UTF-8, so control characters count too.

@@ -6,6 +6,8 @@ interface Value {
     text?: string | null;
     /** Whether `hashmap` stores it as JSON other than a string. */
     isJson?: boolean;
+    /** The JSON string from which the text was decoded, with its escapes. */
+    json?: string;
     /** Set only if the value was read as bytes. */
     bytes?: Uint8Array;
 }
@@ -32,6 +34,8 @@ interface Entry {
 
 /** Without a member, the key does not expire. */
 interface Expiry {
+    /** Whether a key of `hashmap` keeps the time that it has left. */
+    keepsTtl?: boolean;
     ttlMs?: number;
     lease?: string;
 }
@@ -87,12 +91,26 @@ interface FolderFacts {
 /** A request of this tab. */
 type DataRequest<Body = string | Uint8Array> = Omit<ApiRequest, "body"> & { body?: Body; isLong?: boolean };
 
+/** A write of one key, to be confirmed. */
+interface KeyWrite {
+    verb: string;
+    id: string;
+    value?: Value;
+    seen?: Entry;
+    expiry?: Expiry;
+    /** Whether the user has uncovered a Secret's value. */
+    isRevealed: boolean;
+    /** Further sentences about its effects. */
+    notes: string[];
+}
+
 /** An unsaved edit. `seen` is the entry from which it began. */
 interface Draft {
     seen?: Entry;
     key: string;
     text: string;
     isJson: boolean;
+    seconds: string;
 }
 
 /** A key of a file to import. `at` is its offset in the text. */

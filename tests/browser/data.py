@@ -299,7 +299,7 @@ class HashmapData(DataCase):
         self.assertEqual(b"again", self.read("a"))
         self.browser.take_log("browser")
 
-    def test_an_edit_keeps_line_ends_and_the_layout_of_json_and_invalid_json_is_not_sent(self):
+    def test_an_edit_keeps_line_ends_and_invalid_json_is_not_sent(self):
         value = {"names": [f"name {i}" for i in range(12)], "limit": 10}
         large = "".join(f"line {i:06} of a long text\r\n" for i in range(30_000))
         self.propose({"op": "put", "key": "json", "value": value}, {"op": "put", "key": "large", "value": large},
@@ -316,6 +316,7 @@ class HashmapData(DataCase):
             self.assertEqual(expected.encode(), self.read(key))
             self.confirm("Save")  # It has the command's idempotency key, so it is no conflict.
         self.open_key("json")
+        self.press("Indent")
         self.edit_text('"limit" 11', '"limit": 10')
         self.wait_for_words("#data-json-error", "Line 16, column 11: expected a colon")
         self.assertEqual(['"limit" 11', '"names"'], [self.browser.text(f"#data .code {part}").strip() for part in (".wrong", ".json-name")])
@@ -329,9 +330,9 @@ class HashmapData(DataCase):
         self.put("json", {"limit": 10})
         self.press("Save")
         self.wait_for_words("dialog[open]", "Their change")
-        self.assertEqual(['-  "names": [', '+  "limit": 11'], [self.changed_lines()[at] for at in (0, -1)])
+        self.assertEqual(["-" + json.dumps(value, separators=(",", ":")), "+}"], [self.changed_lines()[at] for at in (0, -1)])
         self.confirm("Overwrite")
-        self.assertEqual(json.dumps({**value, "limit": 11}, separators=(",", ":")).encode(), self.read("json"))
+        self.assertEqual(json.dumps({**value, "limit": 11}, indent=2).encode(), self.read("json"))
 
     def test_unsafe_texts_are_escaped_and_round_trip(self):
         family, persian = "\U0001f468\u200d\U0001f469\u200d\U0001f467", "\u0645\u06cc\u200c\u062e\u0648\u0627\u0647\u0645"

@@ -18,7 +18,7 @@ Promise.all([import("./data/json.js"), import("./data/diff.js")]).then(([json, d
         const text = make(["[", "]", "[]", "{", "}", '{"a":', '"a, b"', '"\\', '"', ",", ",1]", ":", " ", "\n", "1", "-0.5e1", "0", "null"]);
         if ((json.findError(text) === null) !== (parse(text) !== null)) wrong.push(["error", text]);
         const line = parse(`[${text},"${"long ".repeat(8)}"]`);
-        if (line && json.unfold(line).restore(json.unfold(line).text) !== line) wrong.push(["unfold", line]);
+        if (line && parse(json.indent(line)) !== line) wrong.push(["indent", line]);
         const [old, now] = [0, 1].map(() => make(["a\n", "b\r\n", "c\r", "\n", "\r", "d"]));
         const [lines, target] = [old, now].map(diff.splitLines);
         for (const { from, removed, to, added } of diff.findChanges(lines, target).reverse())

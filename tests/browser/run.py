@@ -29,6 +29,7 @@ import console  # noqa: E402
 import data  # noqa: E402
 import data_parts  # noqa: E402
 import drawing  # noqa: E402
+import editing  # noqa: E402
 import endurance  # noqa: E402
 import etcd_members  # noqa: E402
 import failing  # noqa: E402
@@ -65,7 +66,7 @@ CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.
             access.TokenCluster, foreign.ForeignPages, caching.Caching]
 CLUSTERS += [*data.CASES, *changes.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs, tokens.Tokens]
 CLUSTERS += [bundle.WithBundle, bundle.MissedBundle, helm.UnderHelm, services.Services, services.Timers, auction.Auction]
-CLUSTERS += [screenshots.Screenshots]
+CLUSTERS += [*editing.CASES, screenshots.Screenshots]
 
 
 def make_suite(browser, url, nodes, pictures):
