@@ -82,7 +82,8 @@ install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries install-pytho
 	install -m 644 LICENSE api/openapi.json $(DOC_DIR)
 	server/make/install-manual $(DOC_DIR) $(wildcard README.md CHANGELOG.md SECURITY.md docs/*.md)
 	install -d $(DOC_DIR)/examples
-	install -m 755 $(wildcard api/examples/*) $(DOC_DIR)/examples
+	install -m 755 $(wildcard api/examples/*.*) $(DOC_DIR)/examples
+	install -D -m 644 -t $(DOC_DIR)/examples/recipes $(wildcard api/examples/recipes/*.*)
 	install -d $(DOC_DIR)/prometheus
 	install -m 644 $(wildcard api/prometheus/*) $(DOC_DIR)/prometheus
 	install -m 644 $(BUILD)/raftd.8 $(MAN_DIR)/man8/raftd.8

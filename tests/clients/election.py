@@ -1,4 +1,4 @@
-"""Tests the recipe "Publish the address of a lock's holder" of docs/recipes.md, in any language."""
+"""Tests the recipe "Publish the address of a lock's holder" of docs/recipes.md."""
 
 import subprocess
 import unittest

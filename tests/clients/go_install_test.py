@@ -11,7 +11,6 @@ from pathlib import Path
 
 from rig import Rig  # Also puts tests/cluster on the path.
 
-import election
 import manual
 from harness import DEADLINE, ROOT, wait_for
 from node_logs import LoggedTest
@@ -19,14 +18,7 @@ from sample_machines import Sqlite
 
 VERSION = Path(ROOT, "VERSION").read_text().strip()
 HOST = "git.example.invalid"
-CANDIDATE = """
-if len(os.Args) > 1 {
-    check(lead(ctx, db, os.Args[1], func(context.Context) error { time.Sleep(time.Hour); return nil }))
-} else if address, err := findLeader(ctx, db); !errors.Is(err, raftd.ErrNotFound) {
-    check(err)
-    fmt.Print(address)
-}
-"""
+WORKER = (manual.RECIPES / "worker.go").read_text()
 
 
 def find_blocks(language, page="docs/go.md", heading=None):
@@ -115,12 +107,6 @@ class GoInstallTest(LoggedTest):
         self.start_cluster(1, extra=["--machine", Sqlite.argument])
         self.assertEqual(len(self.check_comments(find_blocks("go", "docs/sqlite.md", "Store a blob"), "encoding/hex")), 1)
 
-    def test_election(self) -> None:
-        [recipe] = find_blocks("go", "docs/recipes.md", "A leader election")
-        self.build(make_program(CANDIDATE, "errors", "os", "time") + recipe)
-        rig = self.start_cluster(1)
-        election.check(self, rig, [str(self.app / "app")], self.environment)
-
     def start_worker(self, name):
         """Returns the process, and a function that returns the fences under which it has used a number of threads."""
         log = self.folder / name
@@ -131,9 +117,8 @@ class GoInstallTest(LoggedTest):
         return process, lambda threads: {int(fence) for fence in re.findall(rf"with {threads} threads under the fence (\d+)\n", log.read_text())}
 
     def test_worker_survives_the_death_of_the_leader(self):
-        [worker] = find_blocks("go", "docs/recipes.md", "A worker")
-        self.assertLess(len(worker[worker.index("func main"):].splitlines()), 30)
-        self.build(worker)
+        self.assertLess(len(WORKER[WORKER.index("func main"):].splitlines()), 30)
+        self.build(WORKER)
         self.assertEqual(self.call("gofmt -d main.go"), "")
         rig = self.start_cluster(3)
         leader = rig.leader()
@@ -153,8 +138,7 @@ class GoInstallTest(LoggedTest):
         self.assertGreater(min(wait_for(lambda: second_fences(8), "the second worker takes over")), fence)
 
     def test_worker_resumes_when_its_revoked_token_is_valid_again(self):
-        [worker] = find_blocks("go", "docs/recipes.md", "A worker")
-        self.build(worker)
+        self.build(WORKER)
         token = self.environment["RAFTD_TOKEN"] = "secret-token-of-the-worker"
         rig = self.start_cluster(1, [f"write {token}"])
         _, fences = self.start_worker("worker")

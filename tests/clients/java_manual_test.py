@@ -12,7 +12,6 @@ from typing import Any, NamedTuple
 
 from rig import Rig  # Also puts tests/cluster on the path.
 
-import election
 import manual
 from harness import DEADLINE, ROOT, wait_for
 from node_logs import LoggedTest
@@ -35,17 +34,6 @@ import java.time.temporal.*;
 import java.util.*;
 import raftd.*;
 """
-CANDIDATE = """
-public static void main(String[] args) {
-    try (RaftdClient db = RaftdClient.builder().build()) {
-        if (args.length > 0) {
-            lead(db, args[0], lock -> new java.util.concurrent.Semaphore(0).acquireUninterruptibly());
-        } else {
-            System.out.print(findLeader(db).orElse(""));
-        }
-    }
-}
-"""
 # Debian's Spring cannot load a class with @Configuration, such as the one that @EnableScheduling imports. This class takes its
 # place, and declares the same bean without that annotation.
 SCHEDULING_CONFIGURATION = """
@@ -62,17 +50,17 @@ SPRING_HAS_STARTED = "No TaskScheduler/ScheduledExecutorService bean found"  # S
 JDK_LOGGING = "-Dorg.apache.commons.logging.Log=org.apache.commons.logging.impl.Jdk14Logger"  # An installed log4j would drop that line.
 
 
-def find_blocks(page: str, heading: str | None = None, language: str = "java") -> list[str]:
-    return re.findall(rf"^```{language}\n(.*?)^```$", manual.page(page, heading), re.MULTILINE | re.DOTALL)
+def find_blocks(page: str) -> list[str]:
+    return re.findall(r"^```java\n(.*?)^```$", manual.page(page), re.MULTILINE | re.DOTALL)
 
 
 def list_shown_lines(blocks: list[str]) -> list[str]:
     return re.findall(r"System\.out\.println\(.*\); // (.*)", "".join(blocks))
 
 
-# The page begins and ends with a whole program. The blocks between them are statements, which build on each other.
-APP, *STATEMENTS, JOB = find_blocks(PAGE)
-[RECIPE] = find_blocks("docs/recipes.md", "A leader election")
+# The page begins with a whole program. The blocks after it are statements, which build on each other.
+APP, *STATEMENTS = find_blocks(PAGE)
+JOB = (manual.RECIPES / "BillingJob.java").read_text()
 [WITH_JACKSON] = [block for block in STATEMENTS if "codec(withJackson)" in block]
 [ONCE_PER_TICK] = [block for block in STATEMENTS if "runs/job/" in block]
 WITH_GSON = WITH_JACKSON.replace("codec(withJackson)", "codec(withGson)").replace("Config", "GsonConfig")
@@ -144,7 +132,7 @@ class JavaManualTest(LoggedTest):
 
     def test_no_page_has_an_example_that_is_not_run(self) -> None:
         paths = [*Path(ROOT).glob("*.md"), *Path(ROOT).glob("docs/*.md"), *Path(ROOT).glob("api/**/README.md")]
-        self.assertCountEqual([block for path in paths for block in find_blocks(str(path))], [APP, *STATEMENTS, JOB, RECIPE])
+        self.assertCountEqual([block for path in paths for block in find_blocks(str(path))], [APP, *STATEMENTS])
 
     def test_first_example_needs_only_the_jar(self) -> None:
         (self.folder / "App.java").write_text(APP)
@@ -163,13 +151,8 @@ class JavaManualTest(LoggedTest):
         for key, value in ("orders", 1), ("report", "done"):
             self.assertEqual(rig.nodes[0].query({"op": "get", "key": key}).json()["result"], {"found": True, "value": value})
 
-    def test_election(self) -> None:
-        command = self.build(Candidate=f"{IMPORTS}import java.util.function.Consumer;\nclass Candidate {{\n{RECIPE}{CANDIDATE}}}\n")
-        rig = self.start_cluster(1)
-        election.check(self, rig, command, {**ENVIRONMENT, "RAFTD_URLS": rig.urls[0]})
-
     def test_scheduled_job_keeps_its_lock_while_the_leader_is_frozen(self) -> None:
-        self.assertLess(len(JOB.splitlines()), 30)
+        self.assertLess(len(JOB[JOB.index("\nimport "):].strip().splitlines()), 30)
         command = self.build(BillingJob=JOB, SchedulingConfiguration=SCHEDULING_CONFIGURATION)
         self.find_logs_in(self.folder, "*.log")
         rig = self.start_cluster(3)

@@ -1,4 +1,4 @@
-"""The relays of the manual, as printed."""
+"""The relays of the manual."""
 
 import unittest
 from contextlib import ExitStack, closing

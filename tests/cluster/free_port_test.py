@@ -1,4 +1,4 @@
-"""Tests --listen with port 0, and runs the printed fixture from docs/recipes.md."""
+"""Tests --listen with port 0, and runs the fixture of docs/recipes.md."""
 
 import json
 import os
@@ -15,7 +15,7 @@ import manual
 from harness import RAFTD, Client, ClusterTest, Node, findings, has_ipv6, run_raftd, wait_for
 from raftctl import ctl
 
-[FIXTURE] = re.findall(r"^```python\n(.*?)^```$", manual.page("docs/recipes.md", "Test against a real node"), re.MULTILINE | re.DOTALL)
+FIXTURE = (manual.RECIPES / "raftd_node.py").read_text()
 
 
 class FreePortTest(ClusterTest):

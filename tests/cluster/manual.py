@@ -7,6 +7,7 @@ import subprocess
 
 from harness import ROOT, Node, wait_for
 
+RECIPES = pathlib.Path(ROOT, "api/examples/recipes")  # The whole programs to which the pages link.
 OUTPUT_LINE = re.compile(r"# ([\[{\d\"].*|[a-z]\S*)$")
 # The machines, folders and bundles that these two releases have set up must keep working.
 BEFORE_BUNDLES = "243c962a"  # 1.0.0, the last release whose guides set machines up by hand.

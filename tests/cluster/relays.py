@@ -1,4 +1,4 @@
-"""Runs the relays of docs/relay.md as printed, and simulates their browser tabs."""
+"""Runs the relays of docs/relay.md, and simulates their browser tabs."""
 
 import os
 import re
@@ -17,7 +17,8 @@ from harness import DEADLINE, ROOT, Answer, Client, Cluster, Node, free_ports, w
 
 PYTHON = "/usr/bin/python3"  # Debian's interpreter has FastAPI.
 NODE_PATH = "/usr/share/nodejs"
-LANGUAGES = ("Python", "JavaScript")
+FILES = {"Python": "relay.py", "JavaScript": "relay.mjs"}
+LANGUAGES = tuple(FILES)
 BALANCE = re.compile(rb'^data: "?(\d+)', re.MULTILINE)
 
 
@@ -75,11 +76,10 @@ class Relay:
 
     def install(self, language: str, addition: str) -> list[str]:
         """Returns the command that starts the relay. `addition` is further code of the application."""
-        code = extract_code("docs/relay.md", language) + addition
+        name = FILES[language]
+        (self.folder / name).write_text((manual.RECIPES / name).read_text() + addition)
         if language == "Python":
-            (self.folder / "relay.py").write_text(code)
             return [PYTHON, "-m", "uvicorn", "relay:app", "--port", str(self.port), "--log-level", "warning"]
-        (self.folder / "relay.mjs").write_text(code)
         (self.folder / "node_modules").mkdir()
         (self.folder / "node_modules/express").symlink_to(f"{NODE_PATH}/express")
         (self.folder / "node_modules/raftd-client").symlink_to(f"{ROOT}/api/javascript")
