@@ -45,18 +45,19 @@ export function canBypassFetch() {
 
 /**
  * Sends a POST as `fetch` would, and fails in the same ways. It creates no web streams, which cost more than all the rest of a call.
- * @param {string} url @param {Message} message @returns {Promise<DirectResponse>}
+ * @param {string} url Must be normalized, and have a path. @param {Message} message @returns {Promise<DirectResponse>}
  */
 export function postDirectly(url, { headers, body, signal }) {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
-    const { origin, protocol, pathname, search } = new URL(url);
+    const pathStart = url.indexOf("/", "https://".length);
+    const origin = url.slice(0, pathStart);
     /** @type {Record<string, string>} Some firewalls require a user agent. */
     const fields = { "user-agent": "node", ...headers, "accept-encoding": "identity" };
     if (fields.host) delete fields.host; // `fetch` ignores it, too.
-    const allowH2 = protocol === "https:" ? false : undefined;
+    const allowH2 = origin.startsWith("https:") ? false : undefined;
     // An interceptor of the application must not follow a redirect: that would send the write and its token elsewhere.
-    const options = { origin, path: pathname + search, method: "POST", headers: fields, body, allowH2, maxRedirections: 0 };
+    const options = { origin, path: url.slice(pathStart), method: "POST", headers: fields, body, allowH2, maxRedirections: 0 };
     findGlobalDispatcher(2).dispatch(options, new DirectResponse(signal, resolve, reject));
   });
 }

@@ -47,27 +47,20 @@ function isPlainJson(value, level) {
 }
 
 /**
- * The parts of this walk are small functions, so that V8 can inline them, and need not allocate each fraction.
+ * Is apart from `isPlainJson`, so that V8 can inline that, and need not allocate each fraction.
  * @param {any} value @param {number} level @returns {boolean}
  */
 function isPlainObject(value, level) {
   if (value.toJSON) return value.toJSON === Date.prototype.toJSON && Number.isFinite(Number(value));
   if (level === PLAIN_LEVELS_MAX) return false;
-  return Array.isArray(value) ? hasPlainElements(value, level + 1) : hasPlainMembers(value, level + 1);
-}
-
-/** @param {unknown[]} array @param {number} level @returns {boolean} */
-function hasPlainElements(array, level) {
-  for (let i = 0; i < array.length; i++) if (!isPlainJson(array[i], level)) return false;
-  return true;
-}
-
-/** @param {any} object @param {number} level @returns {boolean} */
-function hasPlainMembers(object, level) {
-  if (Object.prototype.toString.call(object) !== "[object Object]") return false;
-  for (const name in object) {
-    const member = object[name];
-    if (member !== undefined && !isPlainJson(member, level)) return false;
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) if (!isPlainJson(value[i], level + 1)) return false;
+    return true;
+  }
+  if (Object.prototype.toString.call(value) !== "[object Object]") return false;
+  for (const name in value) {
+    const member = value[name];
+    if (member !== undefined && !isPlainJson(member, level + 1)) return false;
   }
   return true;
 }

@@ -3,7 +3,7 @@ import { subscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { runProgram } from "../program.mjs";
-import { check, equal, Rejected, rejects, Unavailable, UnknownOutcome } from "../support.mjs";
+import { check, equal, Rejected, rejects, repeat, Unavailable, UnknownOutcome } from "../support.mjs";
 
 export const rigOptions = { count: 1 };
 
@@ -27,6 +27,20 @@ export const tests = {
     equal(headers["sec-fetch-mode"], undefined); // `fetch` always sets it.
     const names = ["accept-encoding", "host", "user-agent", "idempotency-key"];
     equal(names.map((name) => headers[name]), ["identity", new URL(proxied[0]).host, "node", "key"]);
+  },
+
+  "a call keeps the path of a URL, and each write has a new idempotency key"({ connect }) {
+    const requests = [];
+    return withServer((request, response) => {
+      requests.push(request);
+      response.end(SUCCESS);
+    }, async (url) => {
+      const db = connect({ urls: `${url.toUpperCase()}/a/../é/` });
+      await repeat(200, () => db.put("k", 1, { timeoutMs: 600_000 }));
+      equal([...new Set(requests.map((request) => request.url.split("?")[0]))], ["/%C3%A9/v1/propose"]);
+      const keys = new Set(requests.map(({ headers }) => headers["idempotency-key"]));
+      equal([...keys].filter((key) => /^[0-9a-f]{32}$/.test(key)).length, 200);
+    });
   },
 
   async "a global fetch gets every request while it is replaced"({ urls }) {
