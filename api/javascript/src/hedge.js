@@ -12,7 +12,7 @@ export class Race {
   /** @type {Promise<unknown> | undefined} The end of the hedge, with its error. */
   #hedging;
 
-  /** @param {(AbortSignal | undefined)[]} signals */
+  /** @param {(import("./scope.js").Signal | undefined)[]} signals */
   constructor(...signals) {
     /** Aborts the attempts in progress. The owner must do so when the call has ended. */
     this.attempts = new Scope(...signals);
