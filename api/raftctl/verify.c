@@ -132,7 +132,7 @@ static void print_report(const struct ctl *ctl, const struct backup *backup, con
            "answers queries but rejects\n"
            "commands. Without tokens or without TLS, use --insecure instead of their options. For a state "
            "machine of your own,\n"
-           "give its file to --machine. On a data directory that is not empty, --restore does nothing.\n");
+           "give its file to --machine. A node that has other data does not start with --restore.\n");
     if (backup->import != NULL && backup->import->members.size > 0) {
         print_members(&backup->import->members);
     }
