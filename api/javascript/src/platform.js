@@ -2,12 +2,6 @@
 
 export const IS_BROWSER = "document" in globalThis || "importScripts" in globalThis;
 
-const ID_DIGITS = 32;
-const RANDOM_BATCH_BYTES = 1024; // The generator takes about as long for these as for one ID.
-
-/** The digits that no ID has used yet. */
-let randomDigits = "";
-
 /** @param {string} name @returns {string | undefined} */
 export function readEnvironment(name) {
   return Reflect.get(globalThis, "process")?.env?.[name] || undefined;
@@ -34,10 +28,7 @@ export async function yieldToEventLoop() {
 
 /** Returns 128 random bits as hex digits. Pages without TLS have no `randomUUID`. */
 export function makeRandomId() {
-  randomDigits ||= crypto.getRandomValues(new Uint8Array(RANDOM_BATCH_BYTES)).toHex();
-  const id = randomDigits.slice(0, ID_DIGITS);
-  randomDigits = randomDigits.slice(ID_DIGITS);
-  return id;
+  return crypto.getRandomValues(new Uint8Array(16)).toHex();
 }
 
 /**
