@@ -239,7 +239,7 @@ static int wait_ms(const struct reactor *reactor, uint64_t now_ms) {
     uint64_t wait = shorten_wait(api_timeout_ms(reactor->api, now_ms), node_next_deadline_ms(reactor->node), now_ms);
     wait = shorten_wait(wait, supervisor_next_deadline_ms(reactor->supervisor), now_ms);
     wait = shorten_wait(wait, backups_deadline_ms(reactor->backups), now_ms);
-    wait = shorten_wait(wait, downtimes_deadline_ms(&reactor->downtimes), now_ms);
+    wait = shorten_wait(wait, absences_deadline_ms(&reactor->absences), now_ms);
     wait = reactor->shutting_down ? wait : shorten_wait(wait, start_files_deadline_ms(reactor->start_files), now_ms);
     wait = has_watched(reactor) ? shorten_wait(wait, reactor->refresh_ms, now_ms) : wait;
     if (reactor->shutting_down) {
@@ -450,12 +450,14 @@ static uint64_t gather_fully(struct reactor *reactor, uint64_t now_ms) {
 /* Runs one turn, and then waits for the next event, but not beyond `until_ms`. */
 static void run_turn(struct reactor *reactor, uint64_t until_ms) {
     uint64_t now_ms = reactor_clock_ms();
+    absences_tick(&reactor->absences, now_ms);
     node_tick(reactor->node, now_ms);
     refresh(reactor, now_ms);
     reactor->now_ms = gather_fully(reactor, now_ms);
     look_up(reactor);
     node_turn(reactor->node, reactor->now_ms);
     now_ms = reactor->now_ms; /* The standby may have run later turns. */
+    reactor_record_absences(reactor, now_ms);
     follow_tokens(reactor, now_ms);
     hand_out(reactor, now_ms);
     if (!reactor->shutting_down) {
@@ -466,7 +468,6 @@ static void run_turn(struct reactor *reactor, uint64_t until_ms) {
         check_users(reactor);
         report_readiness(reactor, now_ms);
     }
-    downtimes_turn(&reactor->downtimes, disk_threads_interface(reactor->disk), now_ms);
     audit_events(reactor);
     tell_supervisor(reactor, now_ms);
     end_founding(reactor);

@@ -9,7 +9,7 @@
 #include "server/backup/backups.h"
 #include "server/disk/disk.h"
 #include "server/disk/disk_use.h"
-#include "server/disk/downtimes.h"
+#include "server/disk/absences.h"
 #include "server/bootstrap/lookup.h"
 #include "server/bootstrap/start_files.h"
 #include "server/node/node.h"
@@ -44,7 +44,7 @@ struct reactor {
     struct peers *peers;
     struct disk_threads *disk;
     struct disk_use disk_use;
-    struct downtimes downtimes;
+    struct absences absences;
     struct login_uses *login_uses; /* NULL without etcd's users. */
     struct node *node;
     struct start_files *start_files;
@@ -90,5 +90,8 @@ uint64_t reactor_clock_ms(void);
 void reactor_wake(void *context);
 /* There is a terminal that this process belongs to. */
 bool reactor_terminal_is_there(void);
+
+/* Records the node's state after its turn in `absences`, and writes that record if it is due. */
+void reactor_record_absences(struct reactor *reactor, uint64_t now_ms);
 
 #endif

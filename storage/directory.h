@@ -10,7 +10,7 @@
 #define DIRECTORY_SNAPSHOTS   "snapshots"   /* Of snapshot files. */
 #define DIRECTORY_MACHINE     "machine"     /* The name of the state machine. */
 #define DIRECTORY_MACHINE_NEW "machine.new" /* Replaces that file. */
-#define DIRECTORY_DOWNTIMES   "downtimes"   /* When the node was not running. */
+#define DIRECTORY_DOWNTIMES   "downtimes"   /* When the node was down, or had no majority. */
 #define DIRECTORY_RESTORING   "restoring"   /* Marks a cluster that is being restored from a backup. */
 #define DIRECTORY_RECOVERED   "recovered"   /* Marks a cluster after `raftd recover`. */
 #define DIRECTORY_RENUMBER    "renumber"    /* Marks a log that has yet to be moved ahead. */

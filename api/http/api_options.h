@@ -11,7 +11,7 @@
 #include "server/access/tls.h"
 #include "server/access/tokens.h"
 
-struct downtimes;
+struct absences;
 struct extension_api;
 struct kv_dialect;
 struct login_uses;
@@ -36,7 +36,7 @@ struct api_options {
     struct tokens *tokens;                 /* --token-file; NULL: authentication is off. */
     struct audit *audit;                   /* --audit-log; NULL: none. */
     const struct backups *backups;         /* For /metrics; NULL: this node makes no backups. */
-    const struct downtimes *downtimes;     /* For /v1/events; may be NULL. */
+    const struct absences *absences;       /* For /v1/events; may be NULL. */
     struct tls *tls;                       /* --tls-cert; NULL: http. */
     struct tls *peer_tls;                  /* For the ports of peers; may be NULL. */
     struct tls *peer_client_tls;           /* For requests to peers, if it is not `peer_tls`; may be NULL. */

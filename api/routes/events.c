@@ -3,7 +3,8 @@
 #include "api/http/answer.h"
 
 #include "server/base/memory.h"
-#include "server/disk/downtimes.h"
+#include "server/base/min_max.h"
+#include "server/disk/absences.h"
 
 #include <stdlib.h>
 
@@ -25,24 +26,36 @@ static void write_event(const struct event *event, uint64_t now_ms, struct json_
     json_write_object_end(writer);
 }
 
-static void write_downtimes(const struct downtimes *downtimes, uint64_t now_ms, struct json_writer *writer) {
-    json_write_member_array_begin(writer, "downtimes");
-    for (size_t i = 0; downtimes != NULL && i < downtimes->count; i++) {
-        const struct downtime *downtime = &downtimes->list[i];
-        uint64_t age_ms = downtimes_age_ms(downtimes, downtime, now_ms);
-        if (age_ms < EVENT_KEPT_MS) {
-            json_write_object_begin(writer);
-            json_write_member_uint64(writer, "age_ms", age_ms);
-            json_write_member_uint64(writer, "duration_ms", downtime->to_ms - downtime->from_ms);
-            json_write_member_array_begin(writer, "voters");
-            for (size_t j = 0; j < DOWNTIMES_VOTERS_MAX && downtime->voters[j] != 0; j++) {
-                json_write_uint64(writer, downtime->voters[j]);
-            }
-            json_write_array_end(writer);
-            json_write_object_end(writer);
-        }
+static void write_absence(const struct absence *absence, bool is_ongoing, int64_t now_ms, struct json_writer *writer) {
+    json_write_object_begin(writer);
+    json_write_member_uint64(writer, "age_ms", (uint64_t)(now_ms - absence->to_ms));
+    json_write_member_uint64(writer, "duration_ms", (uint64_t)(absence->to_ms - absence->from_ms));
+    json_write_member_array_begin(writer, "voters");
+    for (size_t i = 0; i < ABSENCES_VOTERS_MAX && absence->voters.ids[i] != 0; i++) {
+        json_write_uint64(writer, absence->voters.ids[i]);
     }
     json_write_array_end(writer);
+    if (is_ongoing) {
+        json_write_member_bool(writer, "ongoing", true);
+    }
+    json_write_object_end(writer);
+}
+
+static void write_absences(const struct absences *absences, struct json_writer *writer) {
+    static const char *const names[] = {
+        [ABSENCE_DOWN] = "downtimes", [ABSENCE_FROZEN] = "pauses", [ABSENCE_NO_MAJORITY] = "without_majority"};
+    for (enum absence_kind kind = ABSENCE_DOWN; kind <= ABSENCE_NO_MAJORITY; kind++) {
+        json_write_member_array_begin(writer, names[kind]);
+        for (size_t i = 0; absences != nullptr && i < absences->count; i++) {
+            const struct absence *absence = &absences->list[i];
+            if (absence->kind == kind && absences->now_ms - absence->to_ms < EVENT_KEPT_MS) {
+                write_absence(absence, absences->is_ongoing && i == absences->count - 1, absences->now_ms, writer);
+            }
+        }
+        json_write_array_end(writer);
+    }
+    const int64_t recorded_ms = absences == nullptr ? 0 : absences->now_ms - absences->since_ms;
+    json_write_member_uint64(writer, "recorded_ms", (uint64_t)MIN(recorded_ms, EVENT_KEPT_MS));
 }
 
 void events_write(const struct api *api, struct json_writer *writer) {
@@ -63,7 +76,7 @@ void events_write(const struct api *api, struct json_writer *writer) {
         json_write_name(writer, spans[i]);
         samples_write(&api->samples, i, api->now_ms, writer);
     }
-    write_downtimes(api->options.downtimes, now_ms, writer);
+    write_absences(api->options.absences, writer);
     json_write_object_end(writer);
     free(events);
 }

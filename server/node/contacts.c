@@ -212,6 +212,30 @@ size_t contacts_count_voters(const struct node *node, size_t *out_answering) {
     return count;
 }
 
+static uint64_t find_response_ms(const struct node *node, raft_node_id id) {
+    if (id == node->options.id) {
+        return node->now_ms;
+    }
+    const struct contact *contact = contacts_find(node->contacts, id);
+    return contact == nullptr ? 0 : contact->responded_ms;
+}
+
+uint64_t contacts_find_majority_ms(const struct node *node) {
+    const struct members *members = &members_history_current(&node->members_history)->members;
+    uint64_t latest_ms = 0;
+    for (size_t i = 0; i < members->count; i++) {
+        const uint64_t time_ms = find_response_ms(node, members->list[i].id);
+        int margin = 0;
+        for (size_t j = 0; j < members->count; j++) {
+            if (members->list[j].voter) {
+                margin += find_response_ms(node, members->list[j].id) >= time_ms ? 1 : -1;
+            }
+        }
+        latest_ms = margin > 0 ? MAX(latest_ms, time_ms) : latest_ms;
+    }
+    return latest_ms;
+}
+
 void contacts_answered(struct node *node, raft_node_id id, uint64_t elapsed_us) {
     struct contact *contact = contacts_find(node->contacts, id);
     if (contact->silent) {

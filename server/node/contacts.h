@@ -87,6 +87,8 @@ bool contacts_is_anyone_silent(const struct node *node);
 bool contacts_is_absent(const struct node *node, raft_node_id id, uint64_t since);
 /* Returns the number of voters, and sets how many of them are not silent, including this node. */
 size_t contacts_count_voters(const struct node *node, size_t *out_answering);
+/* Returns the last time by which a majority of the voters, including this node, had responded. */
+uint64_t contacts_find_majority_ms(const struct node *node);
 /* Record that a request has got a response after `elapsed_us`, or has failed. `why` is a few words. */
 void contacts_answered(struct node *node, raft_node_id id, uint64_t elapsed_us);
 void contacts_failed(struct node *node, raft_node_id id, const char *why);

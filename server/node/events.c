@@ -58,6 +58,23 @@ static void record_election(struct node *node, const struct event_sample *now) {
     }
 }
 
+static void record_majority(struct node *node, const struct event_sample *now) {
+    struct events *events = node->events;
+    if (now->is_leaderless && !events->seen.is_leaderless) {
+        events->leaderless_ms = node->now_ms;
+        events->contact_ms =
+            events->seen.role == RAFT_LEADER ? contacts_find_majority_ms(node) : node->failovers->contact_ms;
+    }
+    if (events->is_majority_lost && now->leader != 0) {
+        events->is_majority_lost = false;
+        record_event(node, EVENT_MAJORITY_REGAINED, 0);
+    } else if (!events->is_majority_lost && now->is_leaderless &&
+               node->now_ms - events->leaderless_ms >= node_outage_delay_ms(node->options.election_timeout_ms)) {
+        events->is_majority_lost = true;
+        record_event(node, EVENT_MAJORITY_LOST, 0);
+    }
+}
+
 static void record_disk(struct node *node, const struct event_sample *now) {
     const struct event_sample *seen = &node->events->seen;
     if (now->full && !seen->full) {
@@ -142,6 +159,7 @@ static struct event_sample sample_state(const struct node *node, raft_index snap
     if (node->core != NULL) {
         sample.role = raft_role(node->core);
         sample.leader = raft_leader(node->core);
+        sample.is_leaderless = sample.leader == 0 && !sample.removed;
         sample.term = term_of(node);
         sample.members_index = members_history_current(&node->members_history)->index;
     }
@@ -164,6 +182,7 @@ void events_turn(struct node *node, raft_index snapshot_index) {
         record_leader(node, &now);
         record_election(node, &now);
     }
+    record_majority(node, &now);
     if (node->core != NULL) {
         failovers_turn(node, now.role, now.leader, now.term, now.term == events->handed_term);
     }

@@ -29,22 +29,34 @@ enum event_kind {
     EVENT_DIVERGED,
     EVENT_MENDED,
     EVENT_REMOVED,
-    EVENT_SILENT,    /* Member `subject` stopped responding. Recorded by the leader. */
-    EVENT_ANSWERS,   /* Member `subject` responds again. Recorded by the leader. */
-    EVENT_TAKES_OVER /* This node campaigns because leader `subject` transfers leadership to it. */
+    EVENT_SILENT,        /* Member `subject` stopped responding. Recorded by the leader. */
+    EVENT_ANSWERS,       /* Member `subject` responds again. Recorded by the leader. */
+    EVENT_TAKES_OVER,    /* This node campaigns because leader `subject` transfers leadership to it. */
+    EVENT_MAJORITY_LOST, /* This member has had no leader for longer than an election takes. */
+    EVENT_MAJORITY_REGAINED
 };
 
 static inline const char *event_kind_name(enum event_kind kind) {
     static const char *const names[] = {
-        [EVENT_STARTED] = "started",       [EVENT_PRE_CANDIDATE] = "pre_candidate",
-        [EVENT_CANDIDATE] = "candidate",   [EVENT_LEADER] = "leader",
-        [EVENT_FOLLOWS] = "follows",       [EVENT_NO_LEADER] = "no_leader",
-        [EVENT_MEMBERS] = "members",       [EVENT_SNAPSHOT] = "snapshot",
-        [EVENT_DISK_FULL] = "disk_full",   [EVENT_DISK_STALLED] = "disk_stalled",
-        [EVENT_DISK_WELL] = "disk_well",   [EVENT_DIVERGED] = "diverged",
-        [EVENT_MENDED] = "mended",         [EVENT_REMOVED] = "removed",
-        [EVENT_SILENT] = "silent",         [EVENT_ANSWERS] = "answers",
+        [EVENT_STARTED] = "started",
+        [EVENT_PRE_CANDIDATE] = "pre_candidate",
+        [EVENT_CANDIDATE] = "candidate",
+        [EVENT_LEADER] = "leader",
+        [EVENT_FOLLOWS] = "follows",
+        [EVENT_NO_LEADER] = "no_leader",
+        [EVENT_MEMBERS] = "members",
+        [EVENT_SNAPSHOT] = "snapshot",
+        [EVENT_DISK_FULL] = "disk_full",
+        [EVENT_DISK_STALLED] = "disk_stalled",
+        [EVENT_DISK_WELL] = "disk_well",
+        [EVENT_DIVERGED] = "diverged",
+        [EVENT_MENDED] = "mended",
+        [EVENT_REMOVED] = "removed",
+        [EVENT_SILENT] = "silent",
+        [EVENT_ANSWERS] = "answers",
         [EVENT_TAKES_OVER] = "takes_over",
+        [EVENT_MAJORITY_LOST] = "majority_lost",
+        [EVENT_MAJORITY_REGAINED] = "majority_regained",
     };
     return names[kind];
 }
@@ -80,6 +92,7 @@ struct event_sample {
     bool stalled;
     bool diverged;
     bool removed;
+    bool is_leaderless; /* This node is a member, and knows no leader. */
 };
 
 /* Zero-initialise to begin. */
@@ -90,6 +103,9 @@ struct events {
     uint64_t elections;      /* The number of times that this node became a candidate. */
     raft_term led_term;      /* The newest term in which this node saw a leader. */
     raft_term handed_term;   /* The newest term whose election was caused by a leadership transfer. */
+    uint64_t leaderless_ms;  /* When `seen.is_leaderless` last became true. */
+    uint64_t contact_ms;     /* The last contact with a leader or a majority before that; 0 if there was none. */
+    bool is_majority_lost;
     struct event_sample seen;
 };
 

@@ -8,6 +8,7 @@
 #ifndef RAFTD_OUTAGE_H
 #define RAFTD_OUTAGE_H
 
+#include "server/base/min_max.h"
 #include "server/common/problem.h"
 #include "server/raft/raft.h"
 
@@ -33,6 +34,11 @@ struct node_outage {
     uint64_t since_ms;      /* Start of the outage, on the clock of node_turn. */
     struct problem problem; /* The error for clients: no_leader or not_ready. */
 };
+
+/* Returns how long a node must lack a leader, or be not ready, before that is more than an ordinary election. */
+static inline uint64_t node_outage_delay_ms(uint64_t election_timeout_ms) {
+    return MAX(NODE_OUTAGE_ELECTIONS * election_timeout_ms, NODE_OUTAGE_MS);
+}
 
 /* Returns the outage as of the last turn, or NULL if there is none. It is borrowed until the next turn. */
 const struct node_outage *node_outage(const struct node *node);

@@ -1,6 +1,7 @@
 #include "tests/unit/server/cluster.h"
 #include "tests/support/check_main.h"
 
+#include "server/disk/absences.h"
 #include "server/node/events.h"
 
 static size_t read_all(struct cluster *cluster, size_t at, struct event events[EVENTS_MAX]) {
@@ -62,9 +63,36 @@ START_TEST(leader_loss_is_followed_by_a_single_pre_vote_event) {
     cluster_run(cluster, 20 * ELECTION_MS);
     struct event events[EVENTS_MAX];
     size_t all = read_all(cluster, other, events);
-    ck_assert_int_eq(events[all - 2].kind, EVENT_NO_LEADER);
-    ck_assert_int_eq(events[all - 1].kind, EVENT_PRE_CANDIDATE);
+    ck_assert_int_eq(events[all - 3].kind, EVENT_NO_LEADER);
+    ck_assert_int_eq(events[all - 2].kind, EVENT_PRE_CANDIDATE);
+    ck_assert_int_eq(events[all - 1].kind, EVENT_MAJORITY_LOST);
     ck_assert_uint_eq(count(cluster, other, EVENT_PRE_CANDIDATE, 0), 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The leader is cut off in the first run, and a follower in the second. */
+START_TEST(only_the_isolated_node_loses_its_majority) {
+    struct cluster *cluster = cluster_create(3, 5);
+    const size_t leader = cluster_form(cluster);
+    const size_t isolated = _i == 0 ? leader : cluster_other(cluster, leader);
+    cluster_run(cluster, 5 * ELECTION_MS);
+    const uint64_t cut_ms = cluster->now_ms;
+    cluster_set_around(cluster, cluster->lost, isolated, true);
+    cluster_run(cluster, NODE_OUTAGE_MS + (10 * ELECTION_MS));
+    struct absence_sample sample;
+    node_sample_majority(cluster_node(cluster, isolated), &sample);
+    ck_assert(sample.is_lost && sample.is_leaderless && !sample.has_leader);
+    ck_assert_uint_le(sample.contact_ms, cut_ms);
+    ck_assert_uint_ge(sample.contact_ms, cut_ms - (2 * HEARTBEAT_MS));
+    ck_assert(sample.voters.ids[2] != 0 && sample.voters.ids[3] == 0);
+    ck_assert_uint_eq(count(cluster, isolated, EVENT_MAJORITY_REGAINED, 0), 0);
+    cluster_set_around(cluster, cluster->lost, isolated, false);
+    cluster_run(cluster, 5 * ELECTION_MS);
+    for (size_t at = 0; at < 3; at++) {
+        ck_assert_uint_eq(count(cluster, at, EVENT_MAJORITY_LOST, 0), at == isolated);
+        ck_assert_uint_eq(count(cluster, at, EVENT_MAJORITY_REGAINED, 0), at == isolated);
+    }
     cluster_destroy(cluster);
 }
 END_TEST
@@ -242,6 +270,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, election_is_recorded_by_leader_and_followers);
     tcase_add_test(tcase, leader_loss_is_followed_by_a_single_pre_vote_event);
+    tcase_add_loop_test(tcase, only_the_isolated_node_loses_its_majority, 0, 2);
     tcase_add_test(tcase, a_leader_that_is_found_again_in_the_same_term_is_no_change);
     tcase_add_test(tcase, leader_records_a_member_outage_and_its_end_once);
     tcase_add_test(tcase, new_leader_records_the_dead_leader_as_silent);
