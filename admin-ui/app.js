@@ -45,7 +45,7 @@ class Page {
     constructor() {
         this.hear();
         this.last = null; // The newest update, with the leader that its node follows.
-        this.pastMs = -Infinity; // When History was last drawn.
+        this.pastMs = -Infinity; // When the timeline was last drawn.
         this.led = { id: 0, atMs: 0 }; // The newest leader that had a majority.
         this.judged = null; // The newest verdict.
         this.aheadMs = Date.now() - performance.now();

@@ -1,10 +1,11 @@
-// The last failover: its steps in History, and a sentence for the overview.
+// The last failover: its steps in the tab Timeline, and a sentence for the overview.
 
 import { element, say } from "./dom.js";
 import { number, wholeMilliseconds } from "./format.js";
 import { absenceWords } from "./moments.js";
 import { addNames, labelLanes, withNames } from "./names.js";
 import { makeNumeric, makeTable } from "./parts.js";
+import { readAddress } from "./places.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
 import { getJson } from "./token.js";
 
@@ -171,7 +172,7 @@ export class FailoverPanel {
         this.seen = "";
         addEventListener("hashchange", () => {
             // Nodes may have returned, or recorded more.
-            if (["#/failover", "#/history"].includes(location.hash)) this.load();
+            if (readAddress(location.hash)?.place === "timeline") this.load();
             this.scrollIfWanted();
         });
         new ResizeObserver(() => this.draw()).observe(this.whole);

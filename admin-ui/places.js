@@ -7,8 +7,9 @@ const homes = new Map([
     ["advice", "overview"],
     ["data", "data"],
     ["console", "console"],
-    ["history", "history"],
-    ["failover", "history"],
+    ["timeline", "timeline"],
+    ["history", "timeline"], // Its address up to release 1.2.
+    ["failover", "timeline"],
     ["operate", "operate"],
     ["all", "all"],
 ]);

@@ -46,7 +46,9 @@ export class Silences {
         /** @type {TimelineEvent[]} */
         const events = timeline.listLeaderless(selfId);
         const loss = { atMs: timeline.lostMs(selfId), isExact: events.some(({ kind }) => kind === "no_leader") };
-        if (state === "majority-lost") record(state, loss);
+        const recorded = timeline.findRecord(selfId).findLoss();
+        if (state === "majority-lost" && recorded.isExact) this.starts.set(state, recorded);
+        else if (state === "majority-lost") record(state, recorded, loss);
         if (state === "full") record(state);
         if (!hasReadyNode) record("none-ready"); // Includes the time without a leader or a majority before that state.
         if (state === "no-leader" && loss.atMs < now) this.starts.set(state, loss);

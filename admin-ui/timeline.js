@@ -1,10 +1,12 @@
 // The events of the last day, as a lane for each node and as a list. Nodes report ages, so their clocks may differ.
 
 import { bindNumbers, element, make, say, setAttribute, setText } from "./dom.js";
-import { nameNodes, number, roundDuration, wholeMilliseconds } from "./format.js";
+import { nameNodes, number, roundDuration } from "./format.js";
 import { labelLanes, nodeName, withNames } from "./names.js";
-import { findOutages, isBriefStop, Standstills } from "./outages.js";
+import { findOutages, Standstills } from "./outages.js";
+import { listAbsenceEvents, NodeRecord } from "./records.js";
 import { Axis, clockTime, dayMs, followPointer, spanMs } from "./span.js";
+import { findSpells } from "./spells.js";
 import { circle, draw, label, makeSvg, rect, setSize } from "./svg.js";
 
 const sentencesShown = 100;
@@ -14,8 +16,8 @@ const shortestToldMs = 1000;
 // The end of a downtime and the event "started" are the same start if they are this close.
 const sameStartMs = 2000;
 const newLeaderMs = 10000;
-// How much a node keeps.
-const kept = { events: 1024, ms: dayMs };
+// Once the last update is older, the time since then is drawn as unknown.
+const currentMs = 1000;
 
 const words = {
     started: () => "started",
@@ -35,23 +37,38 @@ const words = {
     ran: () => "started",
     silent: ({ isOld }) => (isOld ? "is unreachable" : "becomes unreachable"),
     answers: () => "is reachable again",
+    freezes: () => "freezes",
+    resumes: () => "resumes",
+    loses: () => "loses its majority",
+    regains: () => "regains a majority",
     takes_over: (event) => `takes over in term ${number(event.term)}: node ${event.subject} transferred leadership to it`,
 };
-const alarms = new Set(["disk_full", "disk_stalled", "diverged", "removed", "silent", "outage"]);
+const alarms = new Set(["disk_full", "disk_stalled", "diverged", "removed", "silent", "freezes", "loses", "outage"]);
+// The record of absences has the same, with the true start, and survives restarts.
+const superseded = new Set(["majority_lost", "majority_regained"]);
 // What follows from another event, or leads to one.
 const echoes = new Set(["follows", "no_leader", "pre_candidate", "candidate"]);
 const signs = {
     candidate: "◆", members: "±", snapshot: "▣", started: "▸", ran: "▸", disk_well: "✓", mended: "✓", answers: "✓",
-    takes_over: "⇄", silent: "✕", disk_full: "!", disk_stalled: "!", diverged: "!", removed: "!",
+    takes_over: "⇄", silent: "✕", freezes: "✕", resumes: "▸", regains: "✓", disk_full: "!", disk_stalled: "!", diverged: "!", removed: "!",
 };
 
-const states = {
-    leader: "leader", follows: "follower", no_leader: "lost", pre_candidate: "lost", candidate: "lost", started: "lost",
-    ran: "ran", removed: "unknown", silent: "silent", answers: "follower",
+const leaderless = new Set(["no_leader", "pre_candidate", "candidate", "started"]);
+const stateWords = {
+    ran: ["runs", "run"], leader: ["leads", "lead"], follower: ["follows", "follow"], lost: ["has no leader", "have no leader"],
+    minority: ["has no majority", "have no majority"], silent: ["is unreachable", "are unreachable"], down: ["is down", "are down"],
+    frozen: ["is frozen", "are frozen"], unknown: ["is in an unknown state", "are in an unknown state"],
 };
-const stateWords = { ran: ["runs", "run"], leader: ["leads", "lead"], follower: ["follows", "follow"], lost: ["has no leader", "have no leader"], silent: ["is unreachable", "are unreachable"] };
+const spellLabels = { minority: "no majority", silent: "unreachable", down: "down", frozen: "frozen", unknown: "unknown" };
 
 const length = (ms) => roundDuration(Math.round(ms / 1000));
+
+// A spell may have lasted longer if a neighbour is unknown, or hides a part of it.
+function describeLength(spells, at) {
+    const { from, to, kind } = spells[at];
+    const isPart = [spells[at - 1], spells[at + 1]].some((one) => (kind === "silent" ? spellLabels[one?.kind] : one?.kind === "unknown"));
+    return `for ${isPart ? "at least " : ""}${length(to - from)}`;
+}
 
 function tell(event) {
     const after = event.silentMs >= shortestToldMs ? ` after ${length(event.silentMs)}` : event.lostMs >= shortestToldMs ? ` after ${length(event.lostMs)} without a leader` : "";
@@ -82,12 +99,12 @@ function isPartOf(won, { kind, term, atMs, subject }) {
 export class TimeLine {
     constructor() {
         this.events = new Map();
-        this.byNode = new Map(); // id -> the events that it reported, oldest first, on the page's clock
-        this.since = new Map(); // id -> the time from which its record is complete
+        this.records = new Map(); // id -> NodeRecord
+        this.spells = new Map(); // id -> the spells of its record
         this.own = new Map(); // id -> changes of its reachability that this page saw
         this.reached = new Map();
-        this.downtimes = new Map(); // id -> [{from, to, voters}], oldest first
-        this.runs = new Map(); // id -> {name, earlier}: its current run, and the events of earlier ones
+        this.silentSince = new Map(); // id -> since when this page has found it unreachable, without a break
+        this.seenMs = -Infinity; // The time of the last update.
         this.outages = [];
         this.standstills = new Standstills();
         this.failover = null; // {term, time, words}
@@ -101,24 +118,22 @@ export class TimeLine {
     }
 
     forget() {
-        for (const map of [this.own, this.byNode, this.since, this.downtimes, this.runs]) map.clear();
+        for (const map of [this.own, this.records, this.spells, this.silentSince]) map.clear();
         this.standstills = new Standstills();
     }
 
+    findRecord(id) {
+        if (!this.records.has(id)) this.records.set(id, new NodeRecord());
+        return this.records.get(id);
+    }
+
+    listEvents(id) {
+        return this.records.get(id)?.events ?? [];
+    }
+
     take({ id, late_ms: lateMs, told }) {
-        const now = performance.now() - lateMs;
-        const events = told.events.map(({ age_ms: ageMs, ...event }) => ({ ...event, atMs: now - ageMs }));
-        const downtimes = told.downtimes.map(({ age_ms: ageMs, duration_ms: ms, voters }) => ({ from: now - ageMs - ms, to: now - ageMs, voters }));
-        const [before, name] = [this.runs.get(id), told.downtimes.at(-1)?.duration_ms];
-        const isRestarted = before && name !== before.name;
-        const earlier = isRestarted ? this.byNode.get(id).slice(-kept.events) : (before?.earlier ?? []);
-        const since = events.length === kept.events || events[0]?.kind === "started" ? events[0].atMs : now - kept.ms;
-        this.runs.set(id, { name, earlier });
-        // A replaced node has lost its record.
-        const firstMs = (downtimes[0]?.to ?? since) - sameStartMs;
-        this.downtimes.set(id, [...(this.downtimes.get(id) ?? []).filter(({ to }) => to < firstMs), ...downtimes]);
-        this.byNode.set(id, [...earlier, ...events]);
-        this.since.set(id, Math.min(since, earlier[0]?.atMs ?? since, this.downtimes.get(id)[0]?.from ?? since));
+        // With whole numbers, an absence ends exactly where the next begins.
+        this.findRecord(id).take(told, Math.floor(performance.now()) - lateMs);
     }
 
     takeFailover(summary) {
@@ -128,12 +143,12 @@ export class TimeLine {
 
     // Returns the stops of a node, and the starts whose events it has lost.
     listStops(id) {
-        const events = this.byNode.get(id) ?? [];
-        return (this.downtimes.get(id) ?? []).flatMap(({ from, to }) => {
+        const events = this.listEvents(id);
+        return (this.spells.get(id) ?? []).filter(({ kind }) => kind === "down").flatMap(({ from, to }) => {
             const start = events.find(({ kind, atMs }) => kind === "started" && atMs > from && Math.abs(atMs - to) < sameStartMs);
             // After a crash, `from` can precede the node's last events.
             const lastMs = events.findLast(({ atMs }) => atMs < (start?.atMs ?? to))?.atMs ?? from;
-            const stop = { atMs: Math.max(from, lastMs + 1), kind: "silent", term: 0, subject: id, isStop: true };
+            const stop = { atMs: Math.max(from, lastMs + 1), kind: "silent", term: 0, subject: id };
             return start ? [stop] : [stop, { atMs: to, kind: "ran", term: 0, subject: 0, by: id }];
         });
     }
@@ -142,7 +157,11 @@ export class TimeLine {
     see(nodes) {
         const now = performance.now();
         let news = false;
-        for (const { id, reachable } of nodes) {
+        for (const node of nodes) {
+            const { id, reachable } = node;
+            this.findRecord(id).see(node, now);
+            if (reachable) this.silentSince.delete(id);
+            else if (!this.silentSince.has(id)) this.silentSince.set(id, now);
             const before = this.reached.get(id);
             if (before !== undefined && before !== reachable) {
                 const seen = this.own.get(id) ?? [];
@@ -152,16 +171,18 @@ export class TimeLine {
             }
             this.reached.set(id, reachable);
         }
-        this.nodes = nodes;
+        [this.nodes, this.seenMs] = [nodes, now];
         return news;
     }
 
     // Merges the events of all nodes. Former members keep their lanes.
     gather(members) {
         const oldest = performance.now() - dayMs;
-        const former = [...this.byNode.values()].flat().filter(({ change }) => change === "removed").map(({ member }) => member);
+        const former = [...this.records.values()].flatMap(({ events }) => events).filter(({ change }) => change === "removed").map(({ member }) => member);
         const ids = (this.ids = [...new Set([...members, ...former])].sort((a, b) => a - b));
-        const all = ids.flatMap((id) => [...(this.byNode.get(id) ?? []).map((event) => ({ ...event, by: id })), ...(this.own.get(id) ?? []), ...this.listStops(id)]);
+        this.spells = new Map(ids.map((id) => [id, this.findRecord(id).listSpells()]));
+        const listOwn = (id) => [...this.listEvents(id).filter(({ kind }) => !superseded.has(kind)), ...listAbsenceEvents(this.spells.get(id))];
+        const all = ids.flatMap((id) => [...listOwn(id).map((event) => ({ ...event, by: id })), ...(this.own.get(id) ?? []), ...this.listStops(id)]);
         // A node that is down, or has restarted since, does not report that it led: its followers do.
         const told = new Set(all.filter(({ kind }) => kind === "leader").map(({ by, term }) => `${by} ${term}`));
         const gone = all.filter(({ kind, subject, term }) => kind === "follows" && !told.has(`${subject} ${term}`));
@@ -175,9 +196,6 @@ export class TimeLine {
         const dated = all.filter(({ atMs }) => atMs > oldest).map((event) => dateLoss(event, all, heirs)).sort((a, b) => a.atMs - b.atMs);
         const changes = new Set(); // Every node reports each change of members.
         const isNamed = ({ atMs }) => all.some((one) => one.change && Math.abs(one.atMs - atMs) < sameStartMs);
-        // The first leader that is lost led before.
-        const first = all.find(({ kind }) => ["leader", "no_leader", "takes_over"].includes(kind));
-        this.ledFirst = first?.kind === "leader" ? 0 : first?.subject;
         for (const event of dated) {
             const { atMs, kind, by, subject } = event;
             const heir = heirs.get(event.term);
@@ -209,9 +227,9 @@ export class TimeLine {
 
     // Returns the events of a node since it last had a leader.
     listLeaderless(id) {
-        const events = this.byNode.get(id) ?? [];
+        const events = this.listEvents(id);
         const led = events.findLastIndex(({ kind }) => kind === "leader" || kind === "follows");
-        return events.slice(led + 1).filter(({ kind }) => states[kind] === "lost");
+        return events.slice(led + 1).filter(({ kind }) => leaderless.has(kind));
     }
 
     // Returns since when a node has had no leader, or Infinity.
@@ -221,19 +239,26 @@ export class TimeLine {
 
     // Returns when the last leader found a node silent, or Infinity. An earlier leader does not record the node's return.
     silentMs(id) {
-        const all = [...this.byNode.values()].flat();
+        const all = [...this.records.values()].flatMap(({ events }) => events);
         const last = all.filter(({ kind, subject }) => subject === id && ["silent", "answers"].includes(kind)).sort((a, b) => b.atMs - a.atMs)[0];
         return last?.kind === "silent" && !all.some(({ kind, term }) => ["leader", "follows"].includes(kind) && term > last.term) ? last.atMs : Infinity;
     }
 
+    findStartMs() {
+        return Math.min(performance.now(), ...[...this.records.values()].map((record) => record.findStartMs()));
+    }
+
     span() {
-        return spanMs(Math.min(performance.now(), ...this.since.values()));
+        return spanMs(this.findStartMs());
     }
 
     update() {
         if (!this.nodes) return;
         this.gather(this.nodes.map(({ id }) => id));
-        const stops = findOutages(this.downtimes).map((one) => ({ ...one, isBriefStop: isBriefStop(one, this.downtimes) }));
+        // A record that is about to arrive may show a majority.
+        const awaited = this.nodes.filter(({ id, reachable }) => reachable && this.spells.get(id).length === 0);
+        const assumed = awaited.map(({ id }) => [id, [{ kind: "ran", from: -Infinity, to: Infinity }]]);
+        const stops = findOutages(new Map([...this.spells, ...assumed]));
         this.outages = [...stops, ...this.standstills.periods].filter(({ to }) => to > performance.now() - dayMs).sort((a, b) => a.to - b.to);
         this.draw();
         this.tellAll();
@@ -246,43 +271,26 @@ export class TimeLine {
         Axis.labelsWidth = left;
         const axis = new Axis(this.svg, this.span());
         const height = ids.length * laneHeight;
-        const spells = new Map(ids.map((id) => [id, this.spells(this.nodes.find((node) => node.id === id) ?? { id }, axis.now)]));
+        const range = { from: this.findStartMs(), to: this.seenMs < axis.now - currentMs ? axis.now : this.seenMs, seenMs: this.seenMs };
+        const spells = new Map(ids.map((id) => [id, findSpells(id, this.spells, this.events.get(id), { ...range, silentMs: this.silentSince.get(id) })]));
         setSize(this.svg, axis.width, height + 32);
         draw(this.svg, [...axis.shade(this.outages, height), ...axis.marks(height), ...ids.flatMap((id, row) => this.lane(id, labels.get(id), spells.get(id), (row + 0.5) * laneHeight, axis)), ...axis.cursor(height)]);
         say("time-at", axis.pointed() === null ? "Point at a moment, or use the arrow keys, to see its values." : this.tellMoment(spells, axis.pointed()));
     }
 
-    // Returns the states of a node, oldest first: {from, to, kind, term}.
-    spells({ id, status, reachable }, now) {
-        const events = (this.events.get(id) ?? []).map((event) => (event.change === "removed" ? { ...event, kind: "removed" } : event)).filter(({ kind }) => states[kind]);
-        const found = [this.firstSpell(id, events, status, reachable), ...events.map(({ atMs, kind, term }) => ({ from: atMs, kind: states[kind], term, isBack: kind === "answers" }))]
-            .filter(({ isBack }, at, all) => !isBack || all[at - 1].kind === "silent");
-        return found.map((spell, at) => ({ ...spell, to: found[at + 1]?.from ?? now })).filter(({ kind }) => kind !== "unknown");
-    }
-
-    // Infers the state of a node before its first event.
-    firstSpell(id, events, status, reachable) {
-        const [own, any] = [this.since.get(id), Math.min(...this.since.values())];
-        const [first] = events;
-        if (!first && !reachable) return { from: any, kind: "silent" };
-        if (!first) return { from: own ?? Infinity, kind: { leader: "leader", waiting: "unknown", removed: "unknown" }[status.role] ?? "follower", term: status.term };
-        if (first.isStop && id !== this.ledFirst) return { from: any, kind: "ran" };
-        if (id === this.ledFirst || first.kind === "silent") return { from: any, kind: id === this.ledFirst ? "leader" : "follower" };
-        return { from: own ?? any, kind: !(own || status) || events.some(({ kind }) => kind === "started") ? "unknown" : "follower" };
-    }
-
     lane(id, name, spells, middle, axis) {
         const shapes = [label("who", 0, middle + 4, name)];
         const reigns = [];
-        for (const { from, to, kind, term } of spells) {
+        for (const [at, { from, to, kind, term }] of spells.entries()) {
             if (to < axis.now - axis.span) continue;
             const [begin, end] = [axis.x(from), axis.x(to)];
-            const height = { leader: 16, follower: 4 }[kind] ?? 1.5;
+            const height = { leader: 16, follower: 4, unknown: 4 }[kind] ?? 1.5;
             shapes.push(rect(`spell ${kind}`, begin, middle - height / 2, Math.max(1, end - begin), height));
             if (kind === "leader" && term > 0) reigns.push([begin, end, `term ${number(term)}`]);
-            if (kind !== "silent") continue;
-            const text = [`unreachable for ${length(to - from)}`, `for ${length(to - from)}`].find((one) => 7 * one.length + 16 < end - begin);
-            if (text) shapes.push(label("outage", begin + 12, middle - 4, text));
+            if (!spellLabels[kind]) continue;
+            const texts = kind === "unknown" ? [] : [`${spellLabels[kind]} ${describeLength(spells, at)}`];
+            const text = [...texts, spellLabels[kind]].find((one) => 7 * one.length + 16 < end - begin);
+            if (text) shapes.push(label(kind === "unknown" ? "unknown" : "outage", begin + 12, middle - 5, text));
         }
         // Where signs would overlap, alarms come first and snapshots last.
         const drawn = [];
@@ -313,24 +321,16 @@ export class TimeLine {
 
     tellMoment(spells, atMs) {
         const told = Object.entries(stateWords).map(([kind, [one, many]]) => {
-            const found = [...spells].flatMap(([id, all]) => all.filter((spell) => spell.kind === kind && spell.from <= atMs && atMs < spell.to).map((spell) => ({ id, ...spell })));
-            const outage = kind === "silent" && found.length === 1 ? ` (for ${length(found[0].to - found[0].from)})` : "";
+            const found = [...spells].map(([id, all]) => ({ id, all, at: all.findIndex((spell) => spell.kind === kind && spell.from <= atMs && atMs < spell.to) })).filter(({ at }) => at >= 0);
+            const outage = spellLabels[kind] && kind !== "unknown" && found.length === 1 ? ` (${describeLength(found[0].all, found[0].at)})` : "";
             return found.length > 0 && `${withNames(nameNodes(found.map(({ id }) => id), "node"), false)} ${found.length === 1 ? one : many}${outage}`;
         });
         return `${clockTime(atMs)}: ${told.filter(Boolean).join("; ") || "nothing was recorded"}.`;
     }
 
-    // Returns the voters whose downtimes are known. Those of a node that is gone, down or replaced are not.
-    listRecorded({ voters, to }) {
-        return voters.filter((id) => this.since.get(id) < to);
-    }
-
     describeOutage(outage) {
-        const { from, to, ids, voters } = outage;
-        if (ids.length === 0) return this.standstills.isOpen(outage) ? "no node has been ready since then" : `no node was ready for at least ${length(to - from)}`;
-        const who = ids.length === 1 || ids.length < voters.length ? nameNodes(ids, "node") : ids.length > 2 ? `all ${ids.length} voters` : "both voters";
-        const time = `${this.listRecorded(outage).length < voters.length ? "at least " : ""}${to - from < shortestToldMs ? wholeMilliseconds(to - from) : length(to - from)}`;
-        return `${who} ${ids.length > 1 ? "were" : "was"} down${outage.isBriefStop ? "" : ", so there was no majority"} for ${time}`;
+        if (outage.words) return outage.words;
+        return this.standstills.isOpen(outage) ? "no node has been ready since then" : `no node was ready for at least ${length(outage.to - outage.from)}`;
     }
 
     tellAll() {
@@ -340,7 +340,7 @@ export class TimeLine {
             return [...others, ...snapshots.slice(-1).map((event) => ({ ...event, count: snapshots.length }))].map((event) => ({ ...event, id }));
         });
         const past = this.outages.filter((outage) => !this.standstills.isOpen(outage));
-        all.push(...past.map((outage) => ({ ...outage, id: 0, kind: "outage", atMs: outage.to, title: outage.isBriefStop ? "Downtime:" : this.standstills.hasEnded(outage) ? "Outage ends:" : "Outage:" })));
+        all.push(...past.map((outage) => ({ ...outage, id: 0, kind: "outage", atMs: outage.isOngoing ? outage.from : outage.to, title: outage.isBriefStop ? "Downtime:" : !outage.isOngoing && this.standstills.hasEnded(outage) ? "Outage ends:" : "Outage:" })));
         all.sort((a, b) => b.atMs - a.atMs);
         // An election is one row.
         const elections = all.filter(({ kind }) => kind === "leader").map((event) => Object.assign(event, { followers: [] }));
@@ -350,7 +350,7 @@ export class TimeLine {
             if (won && kind === "follows") won.followers = [...new Set([...won.followers, id])].sort((a, b) => a - b);
             return !won;
         }).slice(0, sentencesShown);
-        const key = newest.map((event) => `${nodeName(event.id)}${event.title ?? event.kind}${event.followers}${Math.round(event.atMs / 200)}`).join();
+        const key = newest.map((event) => `${nodeName(event.id)}${event.title ?? event.kind}${event.words}${event.followers}${Math.round(event.atMs / 200)}`).join();
         const list = element("time-list");
         if (key !== this.told) {
             this.told = key;
@@ -375,7 +375,7 @@ export class TimeLine {
         // Routine events replace a brief stop, but no outage.
         const isUrgent = alarms.has(last?.kind) || last?.kind === "no_leader";
         const outage = this.outages.findLast((one) => !(last?.atMs > one.to + newLeaderMs) || !(one.isBriefStop || isUrgent));
-        const isOngoing = outage && this.standstills.isOpen(outage);
+        const isOngoing = outage && (outage.isOngoing || this.standstills.isOpen(outage));
         const isFailover = !isOngoing && last?.kind === "leader" && last.term === this.failover?.term;
         const isOutage = !isFailover && outage;
         element("recent").hidden = !last && !outage;
@@ -384,6 +384,6 @@ export class TimeLine {
         else if (isOutage) show(outage.isBriefStop ? "Last downtime" : "Outage", clockTime(outage.from), capitalize(this.describeOutage(outage)));
         else if (last) show("Last event", clockTime(last.atMs), capitalize(`node ${last.id} ${tell({ ...last, followers: [] })}`));
         element("recent-title").classList.toggle("alarm", Boolean(isOutage && !outage.isBriefStop));
-        setAttribute(element("recent-link"), "href", isFailover ? "#/failover" : "#/history");
+        setAttribute(element("recent-link"), "href", isFailover ? "#/failover" : "#/timeline");
     }
 }

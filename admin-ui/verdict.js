@@ -89,24 +89,32 @@ function findState({ nodes, leader }, configuration, own, led, isFull, ready) {
         : `${counted}, so ${spare > 0 ? `the cluster survives the loss of ${number(spare)} more` : "one more failure stops writes"}.`;
     const away = nodes.filter((node) => !node.status || (voters.includes(node.id) && !canVote(node))).map((node) => node.id);
     const missing = describeAbsence(nodes.filter(({ id }) => away.includes(id)));
-    if (spare < 0)
-        return ["bad", "majority-lost", "The cluster has lost its majority", `${counted}, so only stale reads work.`];
-    if (findHalted(nodes).length > 0) return ["bad", "halted", ...describeHalt(nodes, away.length > 0 ? ` ${missing}.` : "")];
+    if (spare < 0) {
+        // The others may be a majority from which this node is cut off.
+        const isCertain = countSpare(configuration, nodes.filter(({ status }) => !status).map(({ id }) => id)) < 0;
+        const headline = `The cluster has lost its majority${isCertain ? "" : ", as seen from here"}`;
+        return ["bad", "majority-lost", headline, `${counted}, so writes are stopped. Only stale reads work.`];
+    }
+    const stop = canWrite(nodes, configuration) ? "" : " Writes are stopped.";
+    if (findHalted(nodes).length > 0) return ["bad", "halted", ...describeHalt(nodes, `${away.length > 0 ? ` ${missing}.` : ""}${stop}`)];
     const differing = findDivergence(nodes);
     if (differing !== "") return ["bad", "diverged", "The nodes have different data", differing];
     if (leader === 0 && nodes.some((node) => node.id === led && node.reachable))
         return ["idle", "moving", "The leader is changing", `Node ${led} led until a moment ago, and writes wait for the next leader.`];
-    if (leader === 0) return ["warn", "no-leader", "The cluster has no leader", `${counted}, so an election may be in progress.`];
+    if (leader === 0) return ["warn", "no-leader", "The cluster has no leader", `${counted}, so an election may be in progress. Until it ends, writes are stopped.`];
     const deaf = leaderWords(configuration, nodes.find((node) => node.id === leader && node.status?.role === "leader"));
     if (deaf !== "")
-        return ["warn", "deaf", "The leader cannot reach a majority", `${deaf}, so it cannot commit, and will step down if this lasts.`];
-    if (ready.length === 0) return ["bad", "none-ready", "No node is ready", `${safety}${away.length > 0 ? ` ${missing}.` : ""}`];
+        return ["warn", "deaf", "The leader cannot reach a majority", `${deaf}, so writes are stopped. It will step down if this lasts.`];
+    if (ready.length === 0) return ["bad", "none-ready", "No node is ready", `${safety}${away.length > 0 ? ` ${missing}.` : ""}${stop}`];
+    if (stop) return ["bad", "unwritable", "Writes are stopped", `Too few voters can store and apply commands.${away.length > 0 ? ` ${missing}.` : ""}`];
     const quota = findLeader(nodes)?.status.state;
     if (isFull && quota) {
         const sizes = `${bytes(quota.bytes)} of the ${bytes(quota.max_bytes)} quota`;
         return ["bad", "full", "The storage is full", `${sizes} are used, so no data can be added.${away.length > 0 ? ` ${missing}.` : ""}`];
     }
-    if (away.length > 0) return ["warn", "unreachable", missing, `${safety}${away.includes(leader) ? ` Node ${leader} is the last known leader.` : ""}`];
+    if (away.includes(leader))
+        return ["warn", "unreachable", missing, `Node ${leader} is the last known leader, so writes through this node are stopped.`];
+    if (away.length > 0) return ["warn", "unreachable", missing, safety];
     if (nodes.some(({ status }) => status?.disk?.error)) return ["warn", "disk", "A data directory is not writable", safety];
     if (diskNotes(nodes).length > 0) return ["warn", "disk", "A disk is full or stalled", safety];
     if (unready.length > 0) return ["warn", "unready", `${nameNodes(unready.map(({ id }) => id))} ${unready.length === 1 ? "is" : "are"} not ready`, safety];
@@ -116,6 +124,13 @@ function findState({ nodes, leader }, configuration, own, led, isFull, ready) {
 
 // With a bundle, the operator must not set an option of raftd by hand.
 const namesOption = (message) => message.includes(" --");
+
+// Returns false if no majority has space for commands, or no voter applies them.
+function canWrite(nodes, configuration) {
+    const voters = nodes.filter((node) => canVote(node) && listsOf(configuration).flat().includes(node.id));
+    const storing = voters.filter(({ status }) => !status.disk?.full && !status.disk?.error).map(({ id }) => id);
+    return countSpare(configuration, storing) >= 0 && voters.some(({ status }) => !status.halted && !status.suspended);
+}
 
 function describeUnready({ id, status }) {
     if (status.bundle && namesOption(status.not_ready)) return `node ${id} waits for other nodes`;

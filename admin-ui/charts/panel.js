@@ -1,4 +1,4 @@
-// The charts of the overview and of the tab History. Only those that are visible are computed.
+// The charts of the overview and of the tab Timeline. Only those that are visible are computed.
 
 import { listFailures } from "../clients.js";
 import { element, make, say, setAttribute, setPlain } from "../dom.js";

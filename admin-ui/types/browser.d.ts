@@ -2,8 +2,13 @@
 
 interface Array<T> {
     findLast(predicate: (value: T, index: number) => unknown): T | undefined;
+    findLastIndex(predicate: (value: T, index: number) => unknown): number;
     toSorted(compare?: (a: T, b: T) => number): T[];
     toSpliced(start: number, count: number, ...items: T[]): T[];
+}
+
+interface MapConstructor {
+    groupBy<K, T>(items: Iterable<T>, findKey: (item: T) => K): Map<K, T[]>;
 }
 
 interface String {

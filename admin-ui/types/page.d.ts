@@ -48,16 +48,26 @@ interface ClientVerdict {
     burst?: { rate: number; atMs: number };
 }
 
-/** A period on the page's clock in which a node was down. `voters` are those that it knew. */
-interface Downtime {
+/** A period on the page's clock in which a node had one state. */
+interface Spell {
+    kind: string;
     from: number;
     to: number;
+    /** The term and its leader, if the node leads or follows. */
+    term?: number;
+    leader?: number;
+    /** The voters that the node knew, if it was absent. */
     voters?: number[];
+    isOngoing?: boolean;
 }
 
-/** A period without a majority, or without a ready node. `ids` are the voters that were down. */
-interface Outage extends Downtime {
-    ids: number[];
+/** A period without a majority, or without a ready node. */
+interface Outage {
+    from: number;
+    to: number;
+    /** The description of a period without a majority. */
+    words?: string;
+    isOngoing?: boolean;
     /** Whether all voters were down at once, and only briefly. */
     isBriefStop?: boolean;
 }
@@ -67,6 +77,11 @@ interface TimelineEvent {
     atMs: number;
     kind: string;
     by?: number;
+    term?: number;
+    subject?: number;
+    change?: string;
+    /** The length of the absence that this event ends. */
+    silentMs?: number;
 }
 
 /** A request without its token. */

@@ -88,9 +88,12 @@ class Cluster:
         with urllib.request.urlopen(request, timeout=PATIENCE) as answer:
             return json.load(answer)
 
-    def is_ready(self, node_id):
+    def is_listening(self, node_id):
+        return self.is_ready(node_id, "/v1/status")
+
+    def is_ready(self, node_id, path="/readyz"):
         try:
-            with urllib.request.urlopen(self.url(node_id) + "/readyz", timeout=2):
+            with urllib.request.urlopen(self.url(node_id) + path, timeout=2):
                 return True
         except OSError:
             return False

@@ -434,7 +434,7 @@ class HashmapData(DataCase):
 
     def test_colon_is_detected_as_separator_and_only_a_visible_list_is_polled(self):
         self.propose(*({"op": "put", "key": f"user:{i}:name", "value": i} for i in range(3)))
-        self.open_page(self.url, place="#/history")
+        self.open_page(self.url, place="#/timeline")
         self.assertEqual([], self.take_requests("/v1/query"))
         self.go_to("")
         self.wait_for_cells([["user:", "3 keys"]])

@@ -133,7 +133,7 @@ class EtcdMembers(PageCase):
     def check_names(self, cluster: Cluster, ids: dict) -> None:
         long_name = NAMES[3]
         cluster.ask(1, "/v1/leader/transfer", json.dumps({"to": ids[long_name]}).encode())
-        self.open_page(cluster.url(3), width=390, height=844, place="#/history")
+        self.open_page(cluster.url(3), width=390, height=844, place="#/timeline")
         self.wait_for_words("#seen-from", "node ip-10-0…")
         self.assert_no_sideways_scroll()
         self.open_page(cluster.url(1), width=390, height=844)

@@ -278,7 +278,7 @@ class FailingClients(PageCase):
             self.assertNotRegex(self.browser.text("#doctor"), "DELETE|--replace|Replace")
             self.keep_pictures("missing")
             self.cluster.kill(second)
-            self.wait_for_verdict("^The cluster has lost its majority\nThis node has had no majority for (at least )?[0-9]+ s")
+            self.wait_for_verdict("^The cluster has lost its majority, as seen from here\nThis node has had no majority for (at least )?[0-9]+ s")
             self.wait_for_rates(r"0/s (?!0/s)\S+")
             self.wait_until_equal("–", lambda: self.browser.text("#glance-latency b"))
             self.wait_for_causes(rf"Start one of the stopped voters \(node {first}, node {second}\): .*")

@@ -29,11 +29,12 @@ class ClusterPage(PageCase):
 
     size = 3
     flags = ()
+    election = f"{ELECTION_SECONDS}s"
 
     def setUp(self):
         if self.raftd is None:
             self.skipTest("needs --raftd to start nodes of its own")
-        self.cluster = Cluster(self.raftd, self.size, *self.flags).__enter__()
+        self.cluster = Cluster(self.raftd, self.size, *self.flags, election=self.election).__enter__()
         self.addCleanup(self.cluster.__exit__)
         self.leader = wait_for(self.cluster.leader, PATIENCE, "a leader")
         self.followers = [node_id for node_id in self.cluster.ports if node_id != self.leader]
@@ -100,7 +101,7 @@ class FaultyCluster(ClusterPage):
             wait_for(lambda: self.browser.run(LINE_HEIGHT, f"#glance-{line}") >= least, PATIENCE, f"the line {line}")  # noqa: B023
         self.wait_for_words("#glance-state .quota", "quota")
         self.wait_until_equal(False, lambda: self.browser.run("return document.getElementById('invitation').checkVisibility()"))
-        self.browser.click("#places [href='#/history']")
+        self.browser.click("#places [href='#/timeline']")
         self.wait_until_equal("50", lambda: self.browser.text("#chart-keys b"))
         for chart in ("keys", "log"):
             self.assertGreaterEqual(self.browser.run(LINE_HEIGHT, f"#chart-{chart} .line-0"), 1, chart)

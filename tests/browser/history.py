@@ -1,4 +1,4 @@
-"""Tests of the History view: the charts of the last day's samples at several widths, and the values under the pointer."""
+"""Tests of the tab Timeline: the charts of the last day's samples at several widths, and the values under the pointer."""
 
 import re
 from unittest import mock
@@ -54,7 +54,7 @@ class HistoryOfNodes(PageCase):
     def test_a_day_is_shown_with_its_outage_and_the_values_under_the_pointer(self):
         self.stand_in.night = True
         axe = find_axe()
-        self.open_page(place="#/history")
+        self.open_page(place="#/timeline")
         pointer_text = lambda: self.browser.run("return document.getElementById('time-at').innerText")  # noqa: E731
         wait_for(lambda: len(self.chart_points("disk")) > 250, PATIENCE, "a day of points")
         self.assertIn("Point at a moment", pointer_text())
@@ -98,7 +98,7 @@ class HistoryOfNodes(PageCase):
         self.stand_in.state = "unreachable"
         for recorded, newest in (events, [elected, lost]), (transfer, ["node 3 is unreachable", elected]):
             with self.subTest(newest), mock.patch("stand_in.make_events", lambda node: recorded[node["id"]]):
-                self.open_page(place="#/history")
+                self.open_page(place="#/timeline")
                 self.wait_until_equal(newest, lambda: self.list_events()[:2])
 
     def open_with_downtimes(self, stops: list[tuple[int, int]]) -> None:
@@ -117,6 +117,24 @@ class HistoryOfNodes(PageCase):
                 self.open_with_downtimes(stops)
                 self.wait_until_equal([title], lambda: re.findall("Downtime|Outage", " ".join(self.list_events())))
 
+    def test_a_node_that_alone_was_cut_off_causes_no_outage(self) -> None:
+        self.stand_in.records = {3: {"without_majority": [{"age_ms": 60_000, "duration_ms": 30_000, "voters": [1, 2, 3]}]}}
+        self.open_page()
+        self.wait_until_equal(["node 3 regains a majority after 30 s", "node 3 loses its majority"], lambda: self.list_events()[:2])
+        self.assertNotIn("Outage", self.browser.text("body"))
+        self.assertEqual([0, 1], [self.browser.run("return document.querySelectorAll(arguments[0]).length", shape)
+                                  for shape in ("#time .downtime", "#time .minority")])
+
+    def test_a_short_restart_of_the_survivor_is_not_a_downtime_of_all_voters(self) -> None:
+        def make(begin: int, end: int) -> dict[str, object]:
+            return {"age_ms": 1000 * (100 - end), "duration_ms": 1000 * (end - begin), "voters": [1, 2, 3]}
+
+        self.stand_in.downtimes = {1: [make(20, 21)], 2: [make(0, 25)], 3: [make(0, 25)]}
+        self.stand_in.records = {1: {"without_majority": [make(0, 20), make(21, 25)]}}
+        self.open_page()
+        self.wait_for_words("#time-list", "writes were stopped for 25 s: node 1 had no majority and nodes 2 and 3 were down")
+        self.assertNotIn("all 3 voters", self.browser.text("body"))
+
     def test_routine_events_replace_a_brief_stop_on_the_overview_but_no_outage(self) -> None:
         for seconds, title in (900, "Outage"), (10, "Last event"):
             with self.subTest(title):
@@ -134,12 +152,12 @@ class HistoryOfNodes(PageCase):
     def test_a_change_of_members_is_named_in_its_lane(self):
         event = {"age_ms": 900_000, "kind": "members", "term": 3, "subject": 9, "member": 3, "change": "promoted"}
         with mock.patch("stand_in.make_events", lambda node: [event]):
-            self.open_page(place="#/history")
+            self.open_page(place="#/timeline")
             self.wait_for_words("#time", "promoted")
             self.keep_picture("history-promoted")
 
     def test_time_labels_do_not_overlap_on_a_phone(self):
-        self.open_page(place="#/history", width=360, height=740)
+        self.open_page(place="#/timeline", width=360, height=740)
         rows = ("const rows = {}; for (const one of document.querySelectorAll('#time .when'))"
                 " (rows[one.getAttribute('y')] ??= []).push(one.getBoundingClientRect());"
                 "return Object.values(rows).map((row) => Math.min(...row.slice(1).map(({ left }, at) => left - row[at].right)))")

@@ -33,7 +33,7 @@ class PastOfCluster(ClusterPage):
         self.check_restart_of_all_nodes(f"node {self.leader} leads")
 
     def check_restart_of_all_nodes(self, earlier_event):
-        # A killed node counts as down since it last touched this file, which must be well after the earlier downtime.
+        # A killed node counts as down since it last wrote this file, which must be well after the earlier downtime.
         files, now = [self.cluster.folder / f"node{node_id}" / "downtimes" for node_id in self.cluster.ports], time.time()
         wait_for(lambda: min(file.stat().st_mtime for file in files) > now + 1, PATIENCE, "that each node has recorded that it runs")
         for node_id in self.cluster.ports:
@@ -54,11 +54,6 @@ class PastOfCluster(ClusterPage):
         self.assertIn("all 3 voters were down", self.browser.text("#time-list"))
         self.assertIn(f"node {removed}", self.browser.text("#time"))
         self.assertEqual([[1, 2, 3]], [one["voters"] for one in self.cluster.ask(self.leader, "/v1/events")["downtimes"]])
-        outages = self.browser.run_async(
-            "const done = arguments[0]; import(`${location.origin}/outages.js`).then(({ findOutages }) => {"
-            " const down = (from, to) => [{ from, to, voters: [1, 2, 3] }];"
-            " done([30000, 49500].map((from) => findOutages(new Map([[1, down(from, 60000)], [2, down(10000, 50000)]])))); })")
-        self.assertEqual([[{"from": 30000, "to": 50000, "ids": [1, 2], "voters": [1, 2, 3]}], []], outages)
 
     def test_leadership_transfer_is_not_shown_as_a_failure(self):
         self.await_event(f"followed by nodes {self.followers[0]} and {self.followers[1]}")  # Each node's events load separately.

@@ -12,7 +12,7 @@ VIEWS = {
     "#/": ["Cluster"],
     "#/data": ["Data"],
     "#/console": ["Console", "The steps of a write"],
-    "#/history": ["Timeline", "Events", "Load"],
+    "#/timeline": ["Timeline", "Events", "Load"],
     "#/operate": ["Cluster", "Operate"],
 }
 PANEL_TITLES = ("return [...document.querySelectorAll('section.panel')].filter((one) => one.checkVisibility())"
@@ -32,6 +32,11 @@ class Places(PageCase):
     def url_hash(self):
         return self.browser.run("return location.hash")
 
+    def test_the_old_address_of_the_timeline_still_opens_it(self) -> None:
+        self.open_page(place="#/history")
+        self.assertEqual(VIEWS["#/timeline"], self.browser.run(PANEL_TITLES))
+        self.assertEqual("Timeline", self.browser.text("#places [aria-current]"))
+
     def test_navigation_bar_opens_each_view_by_keyboard_and_back_works(self):
         self.open_page(place="")
         self.assertEqual(VIEWS["#/"], self.browser.run(PANEL_TITLES))
@@ -43,7 +48,7 @@ class Places(PageCase):
             self.wait_until_equal([place, VIEWS[place]], lambda: [self.url_hash(), self.browser.run(PANEL_TITLES)])
             self.assertEqual(place, self.browser.run("return document.querySelector('#places [aria-current]').hash"))
         self.browser.run("history.back()")
-        wait_for(lambda: self.browser.run(PANEL_TITLES) == VIEWS["#/history"], PATIENCE, "the place before")
+        wait_for(lambda: self.browser.run(PANEL_TITLES) == VIEWS["#/timeline"], PATIENCE, "the place before")
         self.assert_quiet_console()
 
     def test_the_first_screen_shows_state_leader_and_nodes(self):

@@ -14,7 +14,7 @@ class LostFiles(PageCase):
         self.browser.go("about:blank")
         self.stand_in.requests.clear()
         self.stand_in.is_lost = lambda path: is_lost(path, self.stand_in.requests.count("/"))
-        self.browser.go(f"{self.url}/#/history")
+        self.browser.go(f"{self.url}/#/timeline")
 
     def wait_for_reload(self) -> None:
         self.wait_until_equal("reload", lambda: self.browser.run("return performance.getEntriesByType('navigation')[0].type"))
@@ -25,7 +25,7 @@ class LostFiles(PageCase):
             with self.subTest(lost):
                 self.open_with_losses(lambda path, loads: path == lost and loads == 1)
                 self.wait_for_reload()
-                self.assertEqual(f"{self.url}/#/history", self.href())
+                self.assertEqual(f"{self.url}/#/timeline", self.href())
                 self.assertNotIn("did not load", self.browser.run("return document.body.innerText"))
 
     def test_reload_waits_until_the_node_responds(self) -> None:

@@ -43,6 +43,7 @@ import login  # noqa: E402
 import members  # noqa: E402
 import motion  # noqa: E402
 import operations  # noqa: E402
+import outages  # noqa: E402
 import past  # noqa: E402
 import places  # noqa: E402
 import programs  # noqa: E402
@@ -61,7 +62,8 @@ STATES = [states.DesignedStates, states.PureParts, accessible.AccessibleStates, 
           endurance.HourOfUpdates, data_parts.DataParts]
 STATES += [etcd_members.Names, console.Console, members.Nodes, rows.Rows, clicks.Clicks, recovery.LostFiles]
 STATES += [advice.Findings, advice.UnderCompose, verdicts.Verdicts, verdicts.Advice, verdicts.CurrentValues]
-CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
+CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, outages.OutagesOfCluster, failover.FailoverOfCluster,
+            motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages, caching.Caching]
 CLUSTERS += [*data.CASES, *changes.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs, tokens.Tokens]

@@ -144,7 +144,7 @@ class Screenshots(PageCase):
             self.take("healthy", 640, "Served[1-9]", "survives the loss of 1 voter", "committed up to")
             cluster.kill(leader)
             self.take("dead-node", "#doctor", f"Node {leader} is unreachable", f"Start node {leader}")
-            self.browser.run("location.hash = '#/history'")
+            self.browser.run("location.hash = '#/timeline'")
             self.take("history", "#failover", f"Node {leader} became unreachable", "requests votes", "no leader for")
 
     def test_handler_fails(self) -> None:

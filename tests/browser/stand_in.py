@@ -450,6 +450,7 @@ class StandIn:
         self.failover = None  # The answer of GET /v1/failover; None: there was none.
         self.streams = 0  # Open now.
         self.downtimes = {}  # By the ID of a node.
+        self.records = {}  # More members of GET /v1/events, by the ID of a node.
         self.samples = 0  # So many seconds each node tells of its past.
         self.night = False  # Whether each tells of the last day.
         self.totals = {}  # By node: the time and the counters of its newest sample.
@@ -693,6 +694,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     def make_past(self, node):
         told = {"id": node["id"], "events": make_events(node), "downtimes": self.house.downtimes.get(node["id"], [])}
+        told.update(self.house.records.get(node["id"], {}))
         for name, step in ("samples", 1), ("hour", 12), ("day", 288):
             samples = told[name] = make_samples(math.ceil(self.house.samples / step), node["status"]["sample"], step)
             if node["id"] == 3:  # It came back half a minute ago, and got at once what it had missed.

@@ -13,16 +13,17 @@ from webdriver import PATIENCE, wait_for
 
 ONE_MORE = "2 of 3 voters are reachable, so one more failure stops writes."
 SURVIVES = "The cluster survives the loss of 1 voter."
-ELECTION = "3 of 3 voters are reachable, so an election may be in progress."
+ELECTION = "3 of 3 voters are reachable, so an election may be in progress. Until it ends, writes are stopped."
+LOST = "The cluster has lost its majority, as seen from here"
 DEAF = ("deaf", "The leader cannot reach a majority",
-        "Node 1 reached no follower in the last second, so it cannot commit, and will step down if this lasts.")
+        "Node 1 reached no follower in the last second, so writes are stopped. It will step down if this lasts.")
 # The state, the headline, and the line below it without the duration of an outage.
 STATES = {
     "fine": ("fine", "All 3 nodes are up", SURVIVES),
     "unreachable": ("unreachable", "Node 3 is unreachable", ONE_MORE),
     "lost-disk": ("unreachable", "Node 3 has no data", ONE_MORE),
     "no-leader": ("no-leader", "The cluster has no leader", ELECTION),
-    "majority-lost": ("majority-lost", "The cluster has lost its majority", "1 of 3 voters is reachable, so only stale reads work."),
+    "majority-lost": ("majority-lost", LOST, "1 of 3 voters is reachable, so writes are stopped. Only stale reads work."),
     "failing": ("failing", "The nodes are up, but all requests fail", "Requests have been failing for 40 s with status 401 (unknown token)."),
     "waiting": ("waiting", "The cluster has not formed yet", "Node 1 waits for 2 other nodes and keeps trying:"),
     "conflict": ("fine", "All 3 nodes are up", SURVIVES),
@@ -31,7 +32,7 @@ STATES = {
     "extremes": DEAF,
     "disk-full": ("disk", "A disk is full or stalled", "3 of 3 voters are reachable, so the cluster survives the loss of 1 more."),
     "seven": ("fine", "All 7 nodes are up", "The cluster survives the loss of 3 voters."),
-    "partition": ("majority-lost", "The cluster has lost its majority", "2 of 5 voters are reachable, so only stale reads work."),
+    "partition": ("majority-lost", LOST, "2 of 5 voters are reachable, so writes are stopped. Only stale reads work."),
     "transfer": ("no-leader", "The cluster has no leader", ELECTION),
     "deaf-leader": DEAF,
     "joint": (
@@ -44,7 +45,7 @@ STATES = {
     ),
     "empty": ("fine", "All 3 nodes are up", SURVIVES),
     "diverged": ("diverged", "The nodes have different data", "Nodes 1, 2 and 3 report different state hashes at index 1,284,000."),
-    "halted": ("halted", "All 3 nodes are halted", "The state machine fails at entry 1,284,001."),
+    "halted": ("halted", "All 3 nodes are halted", "The state machine fails at entry 1,284,001. Writes are stopped."),
     "out-of-service": ("diverged", "The nodes have different data", "Node 3 is out of service until a snapshot repairs the data."),
 }
 

@@ -81,7 +81,7 @@ class Verdicts(PageCase):
         no_leader = make_clients(0, 9, 25_000, (503, "no_leader", "no leader"))
         fine = "All 3 nodes are up\nThe cluster survives the loss of 1 voter."
         one_more = "2 of 3 voters are reachable, so one more failure stops writes."
-        lost = "The cluster has lost its majority\n1 of 3 voters is reachable, so only stale reads work."
+        lost = "The cluster has lost its majority, as seen from here\n1 of 3 voters is reachable, so writes are stopped. Only stale reads work."
         for picture, tone, words in (
             (make_picture(make_clients(100)), "fine", fine),
             (make_picture(make_clients(100, 0.1)), "fine", fine),
@@ -165,6 +165,15 @@ class Verdicts(PageCase):
                 self.open_page(place="#/", still=True)
                 self.wait_for_words("#sentence", f"This node has had no majority for {since}:")
                 self.assertEqual(["unreachablefor at least 9 s", f"unreachablefor at least {third}"], [row["Role"] for row in self.rows()[1:]])
+
+    def test_the_banner_says_that_full_disks_stop_writes(self) -> None:
+        picture = make_picture(make_clients(100))
+        for node in picture["nodes"][1:]:
+            node["status"]["disk"] = {"full": True, "free_bytes": 1000}
+        self.enterContext(mock.patch.dict(PICTURES, full=lambda _: picture))
+        self.stand_in.state = "full"
+        self.open_page(place="#/")
+        self.wait_for_words('#banner[data-tone="bad"] #headline', "Writes are stopped")
 
     def test_the_time_without_a_ready_node_includes_the_election(self) -> None:
         electing = make_picture(make_clients(100), "no-leader", not_ready="any reason")
