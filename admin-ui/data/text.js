@@ -70,7 +70,7 @@ export class TextField {
     // Returns the text with its JSON indented, or null if that has no use.
     get indented() {
         const text = this.area.value;
-        const lines = !this.area.readOnly && isFlat(text) ? indent(text) : text;
+        const lines = isFlat(text) ? indent(text) : text;
         return lines === text ? null : lines + text.slice(text.trimEnd().length);
     }
 

@@ -130,6 +130,7 @@ class HashmapEditing(EditingCase):
                 self.assertEqual(["-" + one for one in old] + ["+" + one for one in new], [one.rstrip("↵") for one in self.changed_lines()])
                 self.confirm("Save")
                 self.assertEqual("\n".join(new).encode(), self.read(key))
+        self.check_viewports("one-line")
         self.edit_text('"a"\n')
         self.press("Save")
         for words in "White space around JSON is not stored", "stored as text, without its quotes", "The value becomes text":
