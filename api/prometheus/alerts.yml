@@ -59,7 +59,7 @@ groups:
 
       # Fires if the leader changed more than 3 times in 15 minutes.
       - alert: RaftdLeaderFlapping
-        expr: max by (job) (increase(raftd_leader_changes_total{job="raftd"}[15m])) > 3
+        expr: round(max by (job) (increase(raftd_leader_changes_total{job="raftd"}[15m]))) > 3
         labels: {severity: warning}
         annotations:
           findings: leader_changes
@@ -96,12 +96,13 @@ groups:
           summary: "{{ $labels.instance }}: one in 100 synced writes takes more than {{ $value | humanizeDuration }}"
           description: "See which other program uses that disk. Every command waits for the disks of a majority."
 
+      # The next rule subtracts first, because Prometheus extrapolates each `increase` by itself.
       # Fires if a disk completed no write for an election timeout, or took longer than a second for one.
       - alert: RaftdDiskStalled
         expr: |
           max_over_time(raftd_disk_stalled{job="raftd"}[2m]) == 1
-            or increase(raftd_disk_write_duration_seconds_count{job="raftd"}[2m])
-              - ignoring (le) increase(raftd_disk_write_duration_seconds_bucket{job="raftd", le="1.048576"}[2m]) > 0
+            or increase((raftd_disk_write_duration_seconds_count{job="raftd"}
+              - ignoring (le) raftd_disk_write_duration_seconds_bucket{job="raftd", le="1.048576"})[2m:15s]) > 0
         labels: {severity: critical}
         annotations:
           findings: disk_stalled disk_paused

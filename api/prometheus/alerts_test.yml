@@ -75,6 +75,13 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdLeaderFlapping", alertstate="firing", job="raftd", severity="warning"}', value: 1}]
 
+  - name: "RaftdLeaderFlapping: three changes are not more than three"
+    interval: 17s
+    input_series:
+      - {series: 'raftd_leader_changes_total{job="raftd", instance="a"}', values: '1x80 2x8 3x8 4x80'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdLeaderFlapping"}', eval_time: 30m, exp_samples: []}
+
   - name: "RaftdMemberSilent: node 3 is silent from 5 minutes on"
     interval: 15s
     input_series:
@@ -132,6 +139,14 @@ tests:
         eval_time: 6m30s
         exp_samples: [{labels: 'ALERTS{alertname="RaftdDiskStalled", alertstate="firing", instance="a", job="raftd", severity="critical"}', value: 1}]
       - {expr: 'ALERTS{alertname="RaftdDiskStalled", alertstate="firing"}', eval_time: 9m, exp_samples: []}
+
+  - name: "RaftdDiskStalled: neither a burst of fast writes half an hour after a slow one, nor a restart"
+    interval: 17s  # Prometheus extrapolates only if a window does not begin with a sample.
+    input_series:
+      - {series: 'raftd_disk_write_duration_seconds_bucket{job="raftd", instance="a", le="1.048576"}', values: '10x120 5010+5000x10 0+7x20'}
+      - {series: 'raftd_disk_write_duration_seconds_count{job="raftd", instance="a"}', values: '10 11x119 5011+5000x10 0+7x20'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertname="RaftdDiskStalled"}[35m])', eval_time: 42m, exp_samples: []}
 
   - name: "RaftdDiskFull: a disk is full after 5 minutes"
     interval: 15s
