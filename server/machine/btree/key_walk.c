@@ -1,6 +1,11 @@
 #include "server/machine/btree/key_walk.h"
 
+#include <limits.h>
+#include <locale.h>
+#include <pthread.h>
 #include <string.h>
+#include <wchar.h>
+#include <wctype.h>
 
 bool key_walk_find_prefix_end(struct json_span prefix, char *out, size_t *out_size) {
     size_t size = prefix.size;
@@ -52,25 +57,57 @@ static size_t find_folder(const struct key_query *query, struct json_span key) {
     return found != NULL ? (size_t)(found - key.data) + separator.size : 0;
 }
 
-static char to_lower(char letter) {
-    return letter >= 'A' && letter <= 'Z' ? (char)(letter + ('a' - 'A')) : letter;
+/* A letter of two bytes may fold to three. */
+enum { FOLDED_SIZE_MAX = 2 * PAIR_KEY_SIZE_MAX + MB_LEN_MAX, LETTER_COST = 64 };
+
+static locale_t utf8_locale;
+
+static void on_first_fold(void) {
+    utf8_locale = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
 }
 
-/* Returns true if the key contains the search text after the prefix, which all keys share. */
-static bool matches_search(struct key_walk *walk, struct json_span key) {
-    const struct key_query *query = &walk->query;
-    struct json_span text = query->contains;
-    for (size_t at = query->prefix.size; at + text.size <= key.size; at++) {
-        size_t same = 0;
-        while (same < text.size && to_lower(key.data[at + same]) == to_lower(text.data[same])) {
-            same++;
-        }
-        walk->compared += same + 1;
-        if (same == text.size) {
-            return true;
+/* Folds the case of the UTF-8 character that begins `text`, and appends it to `out`. Copies an invalid byte. Returns the
+ * number of bytes consumed. */
+static size_t fold_letter(struct json_span text, char *out, size_t *out_size) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, on_first_fold);
+    const locale_t previous = uselocale(utf8_locale);
+    wchar_t letter;
+    size_t consumed = mbrtowc(&letter, text.data, text.size, &(mbstate_t){0});
+    if (consumed <= text.size) {
+        /* Some capitals have two small forms, such as the Greek sigma. */
+        *out_size += wcrtomb(out + *out_size, (wchar_t)towlower(towupper((wint_t)letter)), &(mbstate_t){0});
+    } else {
+        consumed = 1;
+        out[(*out_size)++] = text.data[0];
+    }
+    uselocale(previous);
+    return consumed;
+}
+
+/* Returns the text in lower case, stored in `out`. The text must not be longer than a key. */
+static struct json_span fold_case(struct key_walk *walk, struct json_span text, char out[FOLDED_SIZE_MAX]) {
+    size_t size = 0;
+    for (size_t at = 0; at < text.size;) {
+        const unsigned char byte = (unsigned char)text.data[at];
+        if (byte < 0x80) {
+            out[size++] = (char)(byte >= 'A' && byte <= 'Z' ? byte + ('a' - 'A') : byte);
+            at++;
+        } else {
+            at += fold_letter((struct json_span){text.data + at, text.size - at}, out, &size);
+            walk->compared += LETTER_COST;
         }
     }
-    return false;
+    walk->compared += text.size;
+    return (struct json_span){out, size};
+}
+
+/* Returns true if the key contains the folded text after the prefix, which all keys share. */
+static bool matches_search(struct key_walk *walk, struct json_span key, struct json_span text) {
+    char buffer[FOLDED_SIZE_MAX];
+    const size_t skipped = walk->query.prefix.size;
+    const struct json_span name = fold_case(walk, (struct json_span){key.data + skipped, key.size - skipped}, buffer);
+    return memmem(name.data, name.size, text.data, text.size) != nullptr;
 }
 
 struct key_walk key_walk_open(const struct cow_tree *tree, const struct key_query *query) {
@@ -93,6 +130,11 @@ struct key_walk key_walk_open(const struct cow_tree *tree, const struct key_quer
 
 enum key_walk_state key_walk_next(struct key_walk *walk) {
     const struct key_query *query = &walk->query;
+    if (query->contains.size > PAIR_KEY_SIZE_MAX) {
+        return KEY_WALK_ENDED;
+    }
+    char buffer[FOLDED_SIZE_MAX];
+    const struct json_span text = query->contains.size > 0 ? fold_case(walk, query->contains, buffer) : query->contains;
     for (;;) {
         /* `pair` stays at the last key examined, so that the caller can resume after it. */
         if (query->contains.size > 0 &&
@@ -110,7 +152,7 @@ enum key_walk_state key_walk_next(struct key_walk *walk) {
             struct json_span folder = {.data = pair->bytes, .size = walk->folder_size};
             walk->count = key_walk_count(walk->tree, folder);
             walk->cursor = seek_past_prefix(walk->tree, folder);
-        } else if (query->contains.size > 0 && !matches_search(walk, key_of(pair))) {
+        } else if (query->contains.size > 0 && !matches_search(walk, key_of(pair), text)) {
             continue;
         }
         return KEY_WALK_FOUND;

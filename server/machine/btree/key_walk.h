@@ -16,7 +16,7 @@ struct key_query {
     struct json_span prefix;    /* Empty for all keys. */
     struct json_span after;     /* Start after this key, or after all keys of this folder. Unset if `data` is NULL. */
     struct json_span separator; /* Empty for no folders. */
-    struct json_span contains;  /* Substring to search for, ignoring ASCII case. If not empty, it disables folders. */
+    struct json_span contains;  /* Substring to search for, ignoring case in UTF-8. If not empty, it disables folders. */
 };
 
 enum key_walk_state { KEY_WALK_FOUND, KEY_WALK_PAUSED, KEY_WALK_ENDED };
@@ -29,7 +29,7 @@ struct key_walk {
     size_t folder_size;      /* Size of the folder's name, a prefix of the pair's key; 0 if the entry is a key. */
     uint64_t count;          /* Number of keys in the folder. */
     uint64_t searched;       /* Number of keys examined. */
-    uint64_t compared;       /* Number of bytes that a search has compared. */
+    uint64_t compared;       /* Work of a search, in bytes of ASCII. */
 };
 
 struct key_walk key_walk_open(const struct cow_tree *tree, const struct key_query *query);

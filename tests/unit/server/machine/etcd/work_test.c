@@ -333,13 +333,13 @@ START_TEST(search_pauses_after_comparing_many_bytes) {
     struct store *store = etcd.state;
     memset(key, 'a', sizeof key);
     store_begin(store);
-    for (uint32_t i = 0; i < 8; i++) {
+    for (uint32_t i = 0; i < KEY_WALK_COMPARED_MAX / sizeof key + 2; i++) {
         memcpy(key + sizeof key - sizeof i, &i, sizeof i);
         store_put(store, (struct json_span){key, sizeof key}, zero, 0);
     }
     store_end(store);
     key[sizeof key / 2] = 'b';
-    struct key_walk walk = key_walk_open(&store->keys, &(struct key_query){.contains = {key, (sizeof key / 2) + 1}});
+    struct key_walk walk = key_walk_open(&store->keys, &(struct key_query){.contains = {key, (sizeof key / 2) + 9}});
     ck_assert_int_eq(key_walk_next(&walk), KEY_WALK_PAUSED);
     driver_destroy(&etcd);
 }

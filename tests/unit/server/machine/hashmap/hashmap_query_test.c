@@ -339,6 +339,24 @@ START_TEST(what_is_no_query_is_refused_with_a_sentence) {
 }
 END_TEST
 
+static const struct {
+    const char *key;
+    const char *text;
+    bool matches;
+} searches[] = {{"städte/MÜNCHEN", "münch", true}, {"привет", "РИВ", true}, {"οδος", "ΟΔΟΣ", true}, {"ȺȺ", "ⱥⱥ", true},
+                {"münchen", "munchen", false},     {"ä", "ö", false},       {"😀", "😀", true}};
+
+START_TEST(search_ignores_case_beyond_ascii) {
+    struct driver map = driver_create(machine_hashmap());
+    char text[200];
+    snprintf(text, sizeof text, "{\"op\":\"put\",\"key\":\"%s\",\"value\":0}", searches[_i].key);
+    driver_apply(&map, text);
+    snprintf(text, sizeof text, "{\"op\":\"list\",\"contains\":\"%s\"}", searches[_i].text);
+    ck_assert_int_eq(strstr(driver_query(&map, text), "\"key\"") != nullptr, searches[_i].matches);
+    driver_destroy(&map);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, get_tells_found_from_absent);
     tcase_add_test(tcase, count_counts_keys);
@@ -346,6 +364,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, list_shows_the_keys_with_the_prefix_after_the_key_up_to_the_limit, 0,
                         sizeof pages / sizeof pages[0]);
     tcase_add_loop_test(tcase, list_shows_folders_and_finds_what_a_name_contains, 0, sizeof folders / sizeof folders[0]);
+    tcase_add_loop_test(tcase, search_ignores_case_beyond_ascii, 0, sizeof searches / sizeof searches[0]);
     tcase_add_test(tcase, a_long_value_is_left_out_and_its_size_told);
     tcase_add_test(tcase, folders_tell_the_time_only_beside_a_key_that_ends);
     tcase_add_test(tcase, a_search_stops_after_many_keys_and_goes_on_behind_them);
