@@ -37,6 +37,7 @@ static const char member_names[OPERATION_MEMBERS][sizeof "unless_ttl"] = {
     [OPERATION_DRY_RUN] = "dry_run",
     [OPERATION_EXCEPT] = "except",
     [OPERATION_KEEP_TTL] = "keep_ttl",
+    [OPERATION_COUNT] = "count",
 };
 
 enum operation_member operation_find_member(struct json_span name) {

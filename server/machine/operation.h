@@ -41,6 +41,7 @@ enum operation_member {
     OPERATION_DRY_RUN,
     OPERATION_EXCEPT,
     OPERATION_KEEP_TTL,
+    OPERATION_COUNT,
     OPERATION_MEMBERS /* How many there are. */
 };
 

@@ -21,7 +21,7 @@ COMMANDS = [
     ("Touch", {"op": "touch", "key": "b", "ttl_ms": 3153600000000}),
     ("Add", {"op": "add", "key": "c/n", "by": -2**60, "ttl_ms": HOUR}),
     ("Delete", {"op": "delete", "key": "a", "quiet": False}),
-    ("DeletePrefix", {"op": "delete", "prefix": "z", "all": False}),
+    ("DeletePrefix", {"op": "delete", "prefix": "z", "all": False, "count": 1}),
 ]
 TRANSACTIONS = [
     ("Txn", {"op": "txn", "then": [command for _, command in COMMANDS]}),

@@ -184,6 +184,7 @@ struct hashmap_command {
     const struct hashmap_kind *kind;
     struct json_span value;    /* For put, cas and set. */
     struct json_span expected; /* For cas; `data` is NULL if the key must be absent. */
+    struct json_span count;    /* For a delete by prefix: the number of keys that it must find; may be empty. */
     uint64_t ttl_ms;           /* For set, touch and add; 0: none. */
     int64_t by;                /* The amount that add adds. */
     bool quiet;                /* A delete omits the previous value. Levels below 3 treat the member as a note. */
@@ -210,8 +211,9 @@ enum machine_verdict hashmap_check(const char *command, size_t size, struct mach
 /* Returns the feature level that a command needs according to the table `kinds`. A txn needs the highest of its own level
  * and those of its conditions and commands. */
 uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span command);
-/* Returns true if the command, or a condition or command of its txn, has "unless_ttl":true or "keep_ttl":true. */
-bool hashmap_has_ttl_flag(struct json_span command);
+/* Returns true if the command, or a condition or command of its txn, has "unless_ttl":true or "keep_ttl":true, or is
+ * a delete with "count". */
+bool hashmap_has_strict_member(struct json_span command);
 
 /* -- hashmap_apply.c: commands of one key; hashmap_txn.c: several at once -- */
 

@@ -2,6 +2,7 @@
 #include "server/machine/hashmap/hashmap.h"
 
 #include "server/base/memory.h"
+#include "server/machine/btree/key_walk.h"
 #include "server/machine/hashmap/key_history_revert.h"
 #include "server/machine/hashmap/untyped.h"
 
@@ -95,7 +96,14 @@ static void remove_key(struct hashmap *map, const struct hashmap_command *comman
 }
 
 static void remove_prefix(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
-    uint64_t count = hashmap_take_prefix(map, (struct json_span){command->key.bytes, command->key.size});
+    const struct json_span prefix = {command->key.bytes, command->key.size};
+    uint64_t expected;
+    if (map->strict && command->count.size > 0 && json_number_uint64(command->count, UINT64_MAX, &expected) &&
+        expected != key_walk_count(&map->now.tree, prefix)) {
+        operation_say(result, "{\"deleted\":0,\"done\":false}");
+        return;
+    }
+    uint64_t count = hashmap_take_prefix(map, prefix);
     operation_format(result, "{\"deleted\":%" PRIu64 "}", count);
 }
 
@@ -258,7 +266,7 @@ const struct hashmap_kind hashmap_kinds[] = {
      .required = FORM_MEMBER(VALUE),
      .run = compare_and_swap},
     {.form = {.name = "delete",
-              .members = FORM_MEMBER(OP) | FORM_MEMBER(PREFIX) | FORM_MEMBER(ALL) | FORM_MEMBER(QUIET),
+              .members = FORM_MEMBER(OP) | FORM_MEMBER(PREFIX) | FORM_MEMBER(ALL) | FORM_MEMBER(QUIET) | FORM_MEMBER(COUNT),
               .usage = "It deletes all keys with the prefix: {\"op\":\"delete\",\"prefix\":\"p\"}. For a condition, use "
                        "{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],\"then\":[...]}"},
      .level = MACHINE_LEVEL_EVENTS,

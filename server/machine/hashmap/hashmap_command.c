@@ -153,6 +153,7 @@ static enum machine_verdict read_members(const struct operation *operation, stru
     }
     out_command->value = operation->members[OPERATION_VALUE];
     out_command->expected = operation->members[OPERATION_EXPECTED];
+    out_command->count = operation->members[OPERATION_COUNT];
     out_command->quiet = is_true(operation, OPERATION_QUIET);
     out_command->untyped = is_true(operation, OPERATION_UNTYPED);
     out_command->unless_ttl = is_true(operation, OPERATION_UNLESS_TTL);
@@ -313,6 +314,11 @@ static const char *check_deletion(const struct operation *deletion) {
     if (!is_flag(deletion, OPERATION_QUIET) || !is_flag(deletion, OPERATION_ALL)) {
         return "\"quiet\" and \"all\" of a delete must be true or false";
     }
+    uint64_t count;
+    if (operation_is_set(deletion, OPERATION_COUNT) &&
+        !json_number_uint64(deletion->members[OPERATION_COUNT], UINT64_MAX, &count)) {
+        return "\"count\" of a delete must be a number of keys, written in digits alone";
+    }
     if (!operation_has(deletion, OPERATION_PREFIX)) {
         return nullptr;
     }
@@ -439,28 +445,29 @@ uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span comman
         command, raise_to_branch(kinds, command, "else", raise_to_branch(kinds, command, "then", kind->level)));
 }
 
-static bool has_ttl_flag(const struct operation *operation) {
-    return is_true(operation, OPERATION_UNLESS_TTL) || is_true(operation, OPERATION_KEEP_TTL);
+static bool has_strict_member(const struct operation *operation) {
+    return is_true(operation, OPERATION_UNLESS_TTL) || is_true(operation, OPERATION_KEEP_TTL) ||
+           (operation_is_set(operation, OPERATION_COUNT) && operation_is(operation, "delete"));
 }
 
-static bool branch_has_ttl_flag(struct json_span branch) {
+static bool branch_has_strict_member(struct json_span branch) {
     if (branch.data == nullptr || json_type(branch) != JSON_ARRAY) {
         return false;
     }
     struct operation operation;
     struct json_cursor cursor = json_open(branch);
     for (struct json_span element; json_next_element(&cursor, &element);) {
-        if (operation_read(element.data, element.size, &operation) && has_ttl_flag(&operation)) {
+        if (operation_read(element.data, element.size, &operation) && has_strict_member(&operation)) {
             return true;
         }
     }
     return false;
 }
 
-bool hashmap_has_ttl_flag(struct json_span command) {
+bool hashmap_has_strict_member(struct json_span command) {
     struct operation operation;
     return operation_read(command.data, command.size, &operation) &&
-           (has_ttl_flag(&operation) || branch_has_ttl_flag(operation.members[OPERATION_IF]) ||
-            branch_has_ttl_flag(operation.members[OPERATION_THEN]) ||
-            branch_has_ttl_flag(operation.members[OPERATION_ELSE]));
+           (has_strict_member(&operation) || branch_has_strict_member(operation.members[OPERATION_IF]) ||
+            branch_has_strict_member(operation.members[OPERATION_THEN]) ||
+            branch_has_strict_member(operation.members[OPERATION_ELSE]));
 }

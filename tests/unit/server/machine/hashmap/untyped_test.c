@@ -1,4 +1,4 @@
-/* The members of set from feature level 8 on: "untyped", "unless_ttl" and "keep_ttl". */
+/* The members from feature level 8 on: "untyped", "unless_ttl" and "keep_ttl" of set, and "count" of delete. */
 #include "server/machine/hashmap/hashmap.h"
 
 #include "tests/support/check_main.h"
@@ -10,6 +10,7 @@
 #define UNTYPED(text) SET("\"" text "\",\"untyped\":true")
 #define TXN(commands) "{\"op\":\"txn\",\"then\":[" commands "]}"
 #define TXN_IF(flag)  "{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"absent\":false,\"unless_ttl\":" flag "}],\"then\":[]}"
+#define DELETE(count) "{\"op\":\"delete\",\"prefix\":\"k\",\"count\":" count "}"
 #define FOUND(value)  "{\"found\":true,\"value\":" value "}"
 
 static struct driver create_map(uint32_t level) {
@@ -164,11 +165,36 @@ START_TEST(only_the_ttl_flags_need_level_8_to_enter_the_log) {
 }
 END_TEST
 
+START_TEST(delete_with_a_count_needs_exactly_that_many_keys) {
+    struct driver map = create_map(MACHINE_LEVEL_STRICT);
+    driver_apply(&map, SET("1"));
+    ck_assert_str_eq(driver_apply(&map, DELETE("0")), "{\"deleted\":0,\"done\":false}");
+    ck_assert_str_eq(driver_apply(&map, DELETE("2")), "{\"deleted\":0,\"done\":false}");
+    ck_assert_str_eq(read_key(&map), FOUND("1"));
+    ck_assert_str_eq(driver_apply(&map, DELETE("1")), "{\"deleted\":1}");
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(count_needs_level_8_and_older_logs_ignore_it) {
+    ck_assert_uint_eq(find_level(DELETE("1")), MACHINE_LEVEL_STRICT);
+    ck_assert_uint_eq(find_level(TXN(DELETE("1"))), MACHINE_LEVEL_STRICT);
+    ck_assert_uint_eq(find_level(DELETE("null")), MACHINE_LEVEL_EVENTS);
+    struct driver map = create_map(MACHINE_LEVEL_STRICT - 1);
+    driver_apply(&map, SET("1"));
+    ck_assert_str_eq(driver_apply(&map, DELETE("2")), "{\"deleted\":1}");
+    driver_destroy(&map);
+}
+END_TEST
+
 START_TEST(members_without_an_effect_are_rejected) {
     static const char *const commands[] = {SET("1,\"untyped\":true"),
                                            SET("\"1\",\"untyped\":1"),
                                            TXN(SET("1,\"unless_ttl\":\"yes\"")),
                                            TXN_IF("1"),
+                                           DELETE("-1"),
+                                           DELETE("\"1\""),
+                                           "{\"op\":\"delete\",\"key\":\"k\",\"count\":1}",
                                            SET("1,\"keep_ttl\":1"),
                                            "{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"unless_ttl\":true}"};
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
@@ -185,6 +211,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, unless_ttl_fails_a_condition_once_the_key_is_touched);
     tcase_add_test(tcase, below_level_8_the_members_are_ignored);
     tcase_add_test(tcase, only_the_ttl_flags_need_level_8_to_enter_the_log);
+    tcase_add_test(tcase, delete_with_a_count_needs_exactly_that_many_keys);
+    tcase_add_test(tcase, count_needs_level_8_and_older_logs_ignore_it);
     tcase_add_test(tcase, members_without_an_effect_are_rejected);
 }
 

@@ -7,9 +7,9 @@
 enum { WIDE_TXN_COMMANDS = 120 };
 
 static const char *const member_names[] = {
-    "op", "key",   "value", "untyped", "unless_ttl", "expected", "prefix", "after",   "limit",    "ttl_ms",
-    "if", "then",  "else",  "equals",  "absent",     "modified", "meta",   "folders", "contains", "longest",
-    "by", "quiet", "all",   "before",  "before_ms",  "dry_run",  "except", "keep_ttl"};
+    "op", "key",   "value", "untyped", "unless_ttl", "expected", "prefix", "after",    "limit",    "ttl_ms",
+    "if", "then",  "else",  "equals",  "absent",     "modified", "meta",   "folders",  "contains", "longest",
+    "by", "quiet", "all",   "before",  "before_ms",  "dry_run",  "except", "keep_ttl", "count"};
 _Static_assert(COUNT_OF(member_names) == OPERATION_MEMBERS, "every member has a name, in the order of the enum");
 
 /* The schema of an object. The members are sets of FORM_MEMBER. */
@@ -155,6 +155,7 @@ static void write_member(struct generator *generator, struct schema schema, enum
         json_write_uint64(writer, generator->index - random_below(generator, generator->index < 30 ? 1 : 30));
         break;
     case OPERATION_BEFORE_MS:
+    case OPERATION_COUNT:
         json_write_uint64(writer, random_below(generator, 3));
         break;
     case OPERATION_EXCEPT:
