@@ -12,8 +12,11 @@ const namesShown = 3;
 /** @param {Api.Incidents | undefined} incidents */
 export const isRecent = (incidents) => incidents?.ago_ms < recentMs;
 
-/** @param {Api.Operation} operation */
-export const isFailing = ({ errors }) => isRecent(errors);
+/**
+ * A client's wrong argument is no failure of the service.
+ * @param {Api.Operation} operation
+ */
+export const isFailing = ({ errors }) => isRecent(errors) && !errors.invalid;
 
 /**
  * Returns null if no operation fails.

@@ -28,7 +28,7 @@ const lateMs = 60 * 1000;
  */
 export function summarizeService(status) {
     const troubled = (status?.operations ?? []).flatMap((one) =>
-        incidentKinds.filter((kind) => isRecent(one[kind])).map((kind) => one.op + kind),
+        incidentKinds.filter((kind) => isRecent(one[kind]) && !one[kind].invalid).map((kind) => one.op + kind),
     );
     return [status?.sources, status?.timer_lateness_ms >= lateMs, ...troubled].join();
 }
@@ -74,7 +74,8 @@ function formatFigures(parts) {
  */
 function listIncidents(parts) {
     return incidentKinds.flatMap((id) => {
-        const [last] = parts.filter((part) => part[id]).sort((a, b) => a[id].ago_ms - b[id].ago_ms);
+        const newest = parts.filter((part) => part[id]).sort((a, b) => a[id].ago_ms - b[id].ago_ms);
+        const last = (id === "errors" && newest.find(isFailing)) || newest[0];
         return last ? [{ id, node: last.node, ...last[id] }] : [];
     });
 }
@@ -168,7 +169,7 @@ function fillRow(target, { kind, parts }) {
  */
 function fillIncident(target, incident) {
     const [message, place] = target.children;
-    target.dataset.tone = !isRecent(incident) ? "idle" : incident.id === "errors" ? "bad" : "warn";
+    target.dataset.tone = !isRecent(incident) || incident.invalid ? "idle" : incident.id === "errors" ? "bad" : "warn";
     const text = incident.last_message ?? `${number(incident.count)} ${incident.id.replace("_", " ")}`;
     setPlain(message, incident.id === "timer_refusals" ? `Ended a timer: ${text}` : text);
     setText(place, describePlace(incident.node, incident.ago_ms));

@@ -50,6 +50,7 @@ static void on_status_row(void *context, const struct operation_row *row) {
             json_write_member_uint64(writer, "count", incidents->count);
             write_age(listing, incidents->last_ms);
             json_write_member_text(writer, "last_message", incidents->message);
+            json_write_optional_bool(writer, "invalid", incidents->is_invalid);
             json_write_object_end(writer);
         }
     }

@@ -141,6 +141,19 @@ class Operations(PageCase):
         self.wait_for_words("#notes", "The operation “withdraw” has failed.")
         self.wait_for_words("#findings", 'the command "withdraw" fails')
 
+    def test_wrong_argument_is_no_failing_handler_and_hides_none(self) -> None:
+        self.log_in("admin", "#/all")
+        self.wait_for_words("#console-send", "Propose")
+        for arguments in '"amount":"5"', '"amuont":5':
+            self.assertEqual("422", self.send("propose", f'{{"op":"deposit",{arguments}}}')["outcome"][:3])
+        self.wait_for_column("counts", deposit=["2", "0", "2"])
+        self.assertNotIn("deposit", self.browser.text("#banner"))
+        self.assertNotIn("operation_fails", [finding["code"] for finding in self.cluster.ask(self.leader, "/v1/doctor")["findings"]])
+        self.call("propose", "withdraw", note="")
+        self.call("propose", "withdraw", note=1)
+        self.wait_for_column("counts", withdraw=["2", "0", "2"])
+        self.wait_for_words("#banner", "operation “withdraw” has failed")
+
     def test_operation_takes_two_lines_on_a_phone(self) -> None:
         self.call("propose", "deposit", amount=-1)
         self.call("propose", "withdraw", note="")

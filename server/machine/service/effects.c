@@ -41,6 +41,8 @@ bool effects_parse(struct json_span object, struct effects *out_effects) {
             out_effects->refused = value;
         } else if (is_named(name, "refusal")) {
             out_effects->refusal = value;
+        } else if (is_named(name, "invalid")) {
+            out_effects->is_invalid = json_type(value) == JSON_TRUE;
         }
     }
     return is_absent_or(out_effects->refused, JSON_STRING) && is_absent_or(out_effects->refusal, JSON_OBJECT) &&

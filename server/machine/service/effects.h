@@ -31,6 +31,7 @@ struct effects {
     struct json_span result;
     struct json_span refused; /* A string. */
     struct json_span refusal; /* An object, if the refusal is deliberate. */
+    bool is_invalid;          /* The error lies in the request's arguments. The log does not have this. */
     struct json_span deletes;
     struct json_span puts;
     struct json_span expiries;

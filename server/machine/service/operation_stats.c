@@ -195,6 +195,18 @@ static void record_incident(struct operation_incidents *incidents, struct json_s
     free(message);
 }
 
+/* Wrong arguments of a timer are the service's own failure. */
+static void record_error(struct operation_incidents *errors, const struct operation_call *call,
+                         const struct effects *outcome) {
+    const bool is_invalid = outcome->is_invalid && call->kind != OPERATION_PRIVATE;
+    if (is_invalid && errors->count > 0 && !errors->is_invalid && call->now_ms < errors->last_ms + OPERATION_FAILURE_MS) {
+        errors->count++;
+        return;
+    }
+    record_incident(errors, outcome->refused, call->now_ms);
+    errors->is_invalid = is_invalid;
+}
+
 /* A program begins no command after 20 ms of a request, so a long time in one report is that of a single call. */
 static void add_time(struct operation_row *row, uint64_t time_us, uint64_t now_ms) {
     row->time_us += time_us;
@@ -217,7 +229,7 @@ void operation_stats_count(struct operation_stats *stats, const struct operation
                 record_incident(&row->incidents[OPERATION_TIMER_REFUSALS], outcome->refused, call->now_ms);
             }
         } else if (outcome->refused.size > 0) {
-            record_incident(&row->incidents[OPERATION_ERRORS], outcome->refused, call->now_ms);
+            record_error(&row->incidents[OPERATION_ERRORS], call, outcome);
         }
     }
     pthread_mutex_unlock(&stats->lock);

@@ -14,7 +14,8 @@ enum {
     OPERATION_NAME_SIZE = 128,
     OPERATION_MESSAGE_SIZE = 256,
     OPERATION_TRACEBACK_SIZE = 4096,
-    OPERATION_SLOW_MS = 250 /* An operation that keeps its process for this long is slow. */
+    OPERATION_FAILURE_MS = 5 * 60 * 1000, /* For this long, a wrong argument does not displace a handler's failure. */
+    OPERATION_SLOW_MS = 250               /* An operation that keeps its process for this long is slow. */
 };
 
 enum operation_kind {
@@ -35,6 +36,7 @@ struct operation_incidents {
     uint64_t count;
     uint64_t last_ms;                     /* The node's time at the last incident. */
     char message[OPERATION_MESSAGE_SIZE]; /* The last incident, as one line. It may quote users' data. */
+    bool is_invalid;                      /* The last incident is a client's wrong argument, which ran no handler. */
 };
 
 /* An operation's runs for watches, in one lap through all watched queries, since its last incident. */

@@ -23,6 +23,11 @@ function checkError(outcome, pattern) {
   assert.match(outcome.refused, pattern);
 }
 
+function checkInvalid({ invalid, ...outcome }, pattern) {
+  assert.equal(invalid, true);
+  checkError(outcome, pattern);
+}
+
 async function creditAtOnce(state) {
   state.set("seller", 1);
 }
@@ -60,8 +65,8 @@ test("an unknown argument is an error, unless the handler can read it", () => {
   const closed = [() => 1, (state) => state.size + 1, function (state, { amount = 1, to: [first] = [], } = {}) { return first ?? amount; }];
   for (const run of closed) {
     const node = new FakeNode({ run });
-    checkError(node.propose({ op: "run", amout: 5 })[0], /^run: unknown argument "amout"; (it takes none|the arguments are: amount, to)$/);
-    checkError(node.query({ op: "run", note: "" }), /unknown argument "note"/);
+    checkInvalid(node.propose({ op: "run", amout: 5 })[0], /^run: unknown argument "amout"; (it takes none|the arguments are: amount, to)$/);
+    checkInvalid(node.query({ op: "run", note: "" }), /unknown argument "note"/);
     assert.deepEqual(node.propose({ op: "run", comment: "", note: "" }), [{ result: 1 }]);
   }
   const open = [

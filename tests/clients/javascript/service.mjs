@@ -204,13 +204,14 @@ test("only the author's Refused is a refusal, and anything thrown is an outcome"
   const { proxy, revoke } = Proxy.revocable({}, {});
   revoke();
   const thrown = [null, Symbol(), proxy, new Refused("no", { data: NaN })];
-  const handlers = [(state, { seat }) => seat, () => NaN, () => Promise.resolve(), () => process.chdir("missing directory")];
+  const handlers = [() => NaN, () => Promise.resolve(), () => process.chdir("missing directory")];
   const outcomes = [
     ...thrown.map((value) => getOutcome(() => throwValue(value))),
     ...handlers.map((handler) => getOutcome(handler)),
     ...[null, { op: "other" }].map((command) => getOutcome(() => 1, command)),
   ];
   for (const outcome of outcomes) assert.deepEqual(Object.keys(outcome), ["refused"]);
+  assert.deepEqual(Object.keys(getOutcome((state, { seat }) => seat)), ["refused", "invalid"]);
 });
 
 test("an undecodable command fails alone", () => {

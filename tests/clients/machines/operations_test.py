@@ -35,6 +35,7 @@ class Operations(MachineTest):
         self.assertEqual({op: row["calls"] for op, row in rows.items() if row["calls"]}, {"quick": 6, "refuse": 1, "fail": 1, "slow": 1, "keys": 1})
         self.assertEqual((rows["refuse"]["refusals"], "errors" in rows["refuse"]), (1, False))
         self.assertIn('missing argument "text"', rows["fail"]["errors"]["last_message"])
+        self.assertTrue(rows["fail"]["errors"]["invalid"])
         self.assertGreaterEqual(rows["slow"]["time_us"], 300_000)
         self.assertTrue(rows["quick"]["time_us"] and rows["keys"]["time_us"])
         self.assertNotIn("time_us", rows["release"])

@@ -87,8 +87,8 @@ class PythonMistakesTest(ServiceTest):
     def test_only_a_command_may_have_remarks(self) -> None:
         self.body = len
         outcomes = self.node.prepare([RUN | {"comment": "", "note": ""}, RUN | {"argumnet": 1}])
-        self.assertEqual(outcomes, [{"result": 0}, {"refused": 'run: unknown argument "argumnet"'}])
-        self.assertEqual(self.node.query(RUN | {"note": ""}), {"refused": 'run: unknown argument "note"'})
+        self.assertEqual(outcomes, [{"result": 0}, {"refused": 'run: unknown argument "argumnet"', "invalid": True}])
+        self.assertEqual(self.node.query(RUN | {"note": ""}), {"refused": 'run: unknown argument "note"', "invalid": True})
 
     def test_handler_gets_the_remarks_that_it_takes(self) -> None:
         @self.service.command

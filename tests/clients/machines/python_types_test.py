@@ -173,7 +173,7 @@ class PythonTest(unittest.TestCase):
             good, invalid, stored = FakeNode(service).prepare([{"op": "buy", "item": {"price": price}, "count": count}
                                                                for price, count in (("1.10", "3"), ("secret", 1), ("1", 0))])
         self.assertEqual(good, {"result": "3.30", "put": {"item": {"price": "1.10"}}})
-        self.assertEqual(invalid, {"refused": "ValidationError: item.price: Input should be a valid decimal"})
+        self.assertEqual(invalid, {"refused": "ValidationError: item.price: Input should be a valid decimal", "invalid": True})
         self.assertIn('type Item, which JSON does not keep; use its .model_dump(mode="json")', stored["refused"])
 
     @unittest.skipUnless(validate_call or shutil.which("micromamba"), "needs pydantic 2 or micromamba")

@@ -1,7 +1,7 @@
 // Dispatches a request to its handler, and encodes the result and the changes.
 import { decode } from "../json.js";
 import { parseParameters, stripStringsAndComments } from "./parameters.js";
-import { Invalid } from "./refusal.js";
+import { Invalid, InvalidArguments } from "./refusal.js";
 import { StrictTransaction, Transaction } from "./transaction.js";
 import { encodeValue, quoteName } from "./values.js";
 
@@ -122,7 +122,7 @@ export class Handlers {
     const found = this.#byOp.get(op);
     if (!found || (found.isPrivate && !isTimer)) throw new Invalid(this.#describeUnknown(op, isTimer));
     for (const name of found.required) {
-      if (!Object.hasOwn(args, name)) throw new Invalid(`${op}: missing argument "${name}"${hint}`);
+      if (!Object.hasOwn(args, name)) throw new InvalidArguments(`${op}: missing argument "${name}"${hint}`);
     }
     return found.handler;
   }
@@ -137,7 +137,7 @@ export class Handlers {
     for (const name in request) {
       if (name === "op" || accepted.has(name) || (this.#kind === "command" && REMARKS.includes(name))) continue;
       const known = accepted.size > 0 ? `the arguments are: ${[...accepted].join(", ")}` : "it takes none";
-      throw new Invalid(`${request.op}: unknown argument ${quoteName(name)}; ${known}`);
+      throw new InvalidArguments(`${request.op}: unknown argument ${quoteName(name)}; ${known}`);
     }
   }
 

@@ -42,6 +42,9 @@ export class Refused extends Error {
 /** A request or value that the library rejects. For a service, this is an error and no deliberate refusal. */
 export class Invalid extends Refused {}
 
+/** A request whose arguments do not fit its handler, which therefore has not run. */
+export class InvalidArguments extends Invalid {}
+
 /**
  * Returns the code and data for a service's client, or `undefined` if the code is no string.
  * @param {Refused} refusal

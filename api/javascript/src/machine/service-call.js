@@ -1,6 +1,6 @@
 // Runs one handler of a service, and encodes its outcome within the node's limits.
 import { decode } from "../json.js";
-import { formatRefusal, getDetails, Invalid, Refused } from "./refusal.js";
+import { formatRefusal, getDetails, Invalid, InvalidArguments, Refused } from "./refusal.js";
 import { beginCall, finishCall } from "./service-async.js";
 import { fromSortable } from "./service-keys.js";
 import { KEPT, ServiceState } from "./service-state.js";
@@ -55,6 +55,7 @@ export function encodeFailure(error, op) {
   try {
     const refusal = encodeRefusal(error, op);
     const text = formatRefusal(error, op, describeValidation(error));
+    if (error instanceof InvalidArguments) return JSON.stringify({ refused: text, invalid: true });
     return `{"refused":${JSON.stringify(text)}${refusal ? `,"refusal":${refusal}` : ""}}`;
   } catch {
     return JSON.stringify({ refused: `exception in ${op}` }); // A getter of the exception has thrown.

@@ -15,6 +15,10 @@ from ._unfinished import call_strictly
 REMARKS = ("comment", "note")  # Members that a service's command may have for the readers of the log.
 
 
+class InvalidArguments(Rejected):
+    """The arguments of a request do not fit its handler, which therefore has not run."""
+
+
 class Handler:
     def __init__(self, function: Callable[..., object]) -> None:
         self.function = function
@@ -85,25 +89,31 @@ class Handler:
         kinds = {name: self._types[name][0] for name in self._required}
         return {"op": self.op} | {name: samples.get(kind, kind()) for name, kind in kinds.items()}
 
+    def is_rejection(self, error: BaseException) -> bool:
+        """Returns true if pydantic's validate_call has rejected the arguments. It names its errors after the function."""
+        if not self._has_validator or type(error).__name__ != "ValidationError":
+            return False
+        return getattr(error, "title", None) in (self.op, self.function.__qualname__)
+
     def check_arguments(self, arguments: dict[str, object], remarks: tuple[str, ...]) -> None:
-        """Raises Rejected unless the handler takes the arguments. Removes the remarks that it does not take."""
+        """Raises InvalidArguments unless the handler takes the arguments. Removes the remarks that it does not take."""
         if not self._checks_arguments:
             return
         for name in self._required:
             if name not in arguments:
-                raise Rejected(f'{self.op}: missing argument "{name}"')
+                raise InvalidArguments(f'{self.op}: missing argument "{name}"')
         for name, value in arguments.items():
             accepted = self._types.get(name)
             if accepted is None:
                 if self._takes_any_name:
                     continue
                 if name not in remarks:
-                    raise Rejected(f"{self.op}: unknown argument {encode(name)}")
+                    raise InvalidArguments(f"{self.op}: unknown argument {encode(name)}")
                 del arguments[name]
                 return self.check_arguments(arguments, remarks)  # The loop cannot go on after a deletion.
             elif type(value) not in accepted:
                 expected = " or ".join(kind.__name__ for kind in accepted)
-                raise Rejected(f'{self.op}: argument "{name}" must be {expected}, not {type(value).__name__}')
+                raise InvalidArguments(f'{self.op}: argument "{name}" must be {expected}, not {type(value).__name__}')
 
 
 class Handlers:

@@ -50,8 +50,10 @@ def encode_refusal(op: str, refusal: Refused, is_query: bool) -> bytes:
     return _encode_outcome(op, f'{{"refused":{quote(format_reason(str(refusal)))},"refusal":{details}}}', is_query)
 
 
-def encode_error(reason: str) -> bytes:
-    return f'{{"refused":{quote(format_reason(reason))}}}'.encode()
+def encode_error(reason: str, is_invalid: bool = False) -> bytes:
+    """`is_invalid` means that the request's arguments are wrong, so no handler has run."""
+    mark = ',"invalid":true' if is_invalid else ""
+    return f'{{"refused":{quote(format_reason(reason))}{mark}}}'.encode()
 
 
 def _format_changes(op: str, state: ServiceState) -> tuple[str, Effects]:

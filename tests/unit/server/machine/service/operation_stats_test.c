@@ -93,6 +93,27 @@ START_TEST(a_refusal_is_no_error_and_an_error_is_one_short_line) {
 }
 END_TEST
 
+START_TEST(wrong_argument_is_marked_and_hides_no_recent_failure) {
+    static const char pay[] = "{\"op\":\"pay\"}";
+    static const char invalid[] = "{\"refused\":\"typo\",\"invalid\":true}";
+    const struct operation_incidents *errors = &stats.rows[1].incidents[OPERATION_ERRORS];
+    count_call(OPERATION_COMMAND, pay, invalid);
+    ck_assert(errors->is_invalid);
+    count_call(OPERATION_COMMAND, pay, "{\"refused\":\"bug\"}");
+    count_call(OPERATION_COMMAND, pay, invalid);
+    ck_assert(!errors->is_invalid);
+    ck_assert_str_eq(errors->message, "bug");
+    ck_assert_uint_eq(errors->count, 3);
+    struct effects effects;
+    ck_assert(effects_parse(json_span_of(invalid), &effects));
+    operation_stats_count(&stats, &(struct operation_call){json_span_of(pay), OPERATION_COMMAND, 7 + OPERATION_FAILURE_MS},
+                          &effects);
+    ck_assert(errors->is_invalid);
+    count_call(OPERATION_PRIVATE, pay, invalid);
+    ck_assert(!errors->is_invalid);
+}
+END_TEST
+
 START_TEST(a_report_adds_times_and_tracebacks) {
     add_report(
         "[{\"command\":\"pay\",\"time_us\":249999,\"traceback\":\"a\\n\\u001bb\"},{\"command\":\"end\",\"time_us\":250000},"
@@ -150,6 +171,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_timer_counts_for_a_private_or_a_public_command);
     tcase_add_test(tcase, a_query_does_not_count_for_a_command_of_its_name);
     tcase_add_test(tcase, a_refusal_is_no_error_and_an_error_is_one_short_line);
+    tcase_add_test(tcase, wrong_argument_is_marked_and_hides_no_recent_failure);
     tcase_add_test(tcase, a_report_adds_times_and_tracebacks);
     tcase_add_test(tcase, the_invalid_parts_of_a_report_are_ignored);
     tcase_add_test(tcase, a_new_process_replaces_its_rows_and_keeps_their_counts);
