@@ -24,6 +24,7 @@ const retryMs = 2000;
 const historyKept = 20;
 const historyLabel = 60;
 const retryHint = "The idempotency key makes this retry safe. Remove it if you change the command.";
+const unsentHint = "This request was not sent yet. The response is that of the previous one.";
 
 const makeAttempt = () => ({ headers: { "Idempotency-Key": makeKey() } });
 
@@ -51,6 +52,8 @@ export class Console {
     /** @type {string | undefined} */
     machine;
     hasHistory = false;
+    /** @type {{request: ApiRequest, hint: string} | undefined} The last request, with its key if a retry needs that. */
+    sent;
 
     constructor() {
         this.form = /** @type {HTMLFormElement} */ (element("console-form"));
@@ -242,7 +245,10 @@ export class Console {
             cause = error.message;
         }
         this.view.showRequest(null);
-        if (isSent) this.view.show("bad", "not sent", cause, "");
+        if (!isSent) return null;
+        this.sent = undefined;
+        element("console-rows").hidden = true;
+        this.view.show("bad", "not sent", cause, "");
         return null;
     }
 
@@ -260,12 +266,15 @@ export class Console {
         return { method: "POST", path: `v1/propose${isTraced ? "?trace=true" : ""}`, body };
     }
 
-    // Shows the request that the form would send. Once one was sent, that one stays beside its response.
+    // Shows the request that the form would send.
     preview() {
-        if (this.history.length > 0) return;
         const body = this.makeBody(this.kind, this.text.value, false);
         if (body === null) return;
-        this.view.showRequest(this.makeRequest(this.kind, body, this.slowly.checked));
+        const request = this.makeRequest(this.kind, body, this.slowly.checked);
+        const { sent } = this;
+        const isSent = sent?.request.path === request.path && sent.request.body === body;
+        if (isSent) this.view.showRequest(sent.request, sent.hint);
+        else this.view.showRequest(request, sent ? unsentHint : "");
     }
 
     /**
@@ -310,7 +319,8 @@ export class Console {
         const sent = isCommand ? { ...request, headers } : request;
         const harmlessHint = isCommand && text === harmlessCommand.text ? harmlessCommand.words : "";
         const hint = isEtcd ? "With curl, keys and values are base64." : harmlessHint;
-        this.view.showRequest(request, hint);
+        this.sent = { request, hint };
+        this.preview();
         this.view.decode = isEtcd ? (/** @type {string} */ json) => decodeResponse(json, body) : null;
         // The previous response would be mistaken for this one's.
         const slow = setTimeout(() => this.view.show("idle", "in progress", "", ""), slowMs);
@@ -322,7 +332,8 @@ export class Console {
         if (isCommand && this.view.isTooLate) {
             this.attempt.doneMs ??= performance.now();
         } else if (isCommand && this.view.isUnknown) {
-            this.view.showRequest({ ...request, headers: this.attempt.headers }, `${hint} ${retryHint}`);
+            this.sent = { request: { ...request, headers: this.attempt.headers }, hint: `${hint} ${retryHint}` };
+            this.preview();
         } else if (isCommand && !response?.ok) {
             recordRejection(headers);
         }

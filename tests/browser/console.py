@@ -15,7 +15,7 @@ EXAMPLES = ("document.getElementById(arguments[0]).click(); return [...document.
 
 
 class Console(PageCase):
-    def test_command_has_the_exact_body_for_any_text_and_stays_the_one_that_was_sent(self):
+    def test_command_has_the_exact_body_for_any_text(self):
         self.open_page(place="#/console")
         for text in ("it's $HOME `id` !x \\n \"ä😀\"\n", "@file", "a\tb\r\n\x00\x1b7 \\c %s \\0101", "ä'" * 70000):
             for shell in ("sh", "bash"):
@@ -25,10 +25,16 @@ class Console(PageCase):
                     self.assertEqual(text.encode(), printed)
         self.browser.type_into("#console-text", "1")
         self.assertEqual(f"curl {self.url}/v1/propose -d 1", self.browser.text("#console .curl code"))
-        self.send("query", '{"op":"count"}')
-        self.browser.click("#propose")
-        self.browser.type_into("#console-text", "other")
-        self.assertEqual(f"""curl {self.url}/v1/query -d '{{"op":"count"}}'""", self.browser.text("#console .curl code"))
+
+    def test_command_follows_the_form_after_a_request(self):
+        self.open_page(place="#/console")
+        self.send("propose", "1")
+        self.assertEqual("", self.browser.text("#console .curl + .hint"))
+        self.browser.click("#query")
+        self.assertEqual(f"curl {self.url}/v1/query -d 1", self.browser.text("#console .curl code"))
+        self.browser.type_into("#console-text", "2")
+        self.assertEqual(f"curl {self.url}/v1/query -d 2", self.browser.text("#console .curl code"))
+        self.assertIn("The response is that of the previous one.", self.browser.text("#console .curl + .hint"))
 
     def test_examples_teach_set_and_the_invitation_overwrites_nothing(self):
         self.open_page(place="#/console")
