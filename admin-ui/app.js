@@ -217,7 +217,7 @@ class Page {
         this.setPulse("no access");
         element("others").hidden = true;
         const sentence = this.token.ask(status, body);
-        setAttribute(document.body, "data-locked", this.last === null || hasUsers());
+        setAttribute(document.body, "data-locked", "true");
         this.setBanner({ tone: "idle", state: "token", mark: "?", headline: `This node requires a ${hasUsers() ? "login" : "token"}`, sentence });
     }
 

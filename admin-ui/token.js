@@ -1,4 +1,6 @@
 // The token of this tab: in no address and no other tab. A reload forgets it, unless somebody wants it kept until the tab is closed.
+//
+// When a login gives way to another or to none, the page loads anew, so that no module keeps what it has read.
 
 import { element, make, say } from "./dom.js";
 import { markSent } from "./leave.js";
@@ -10,17 +12,36 @@ const timeoutMs = 10000;
 
 // Behind a proxy several clusters may have one origin.
 const place = `token ${location.pathname}`;
+const handover = `next ${place}`; // A new token that is not to be kept, for the moment of that load.
 
 // A browser may forbid storage: then nothing is kept.
-function useStorage(method, text) {
+function useStorage(method, name, text) {
     try {
-        return sessionStorage[method](place, text);
+        return sessionStorage[method](name, text);
     } catch {
         return null;
     }
 }
 
-let token = useStorage("getItem") ?? "";
+const keptToken = useStorage("getItem", place);
+let token = keptToken ?? useStorage("getItem", handover) ?? "";
+useStorage("removeItem", handover);
+
+// The old page is hidden at once, because a frozen node sends no new one.
+function loadAnew() {
+    token = "";
+    document.body.hidden = true;
+    document.title = "raftd";
+    const [tab] = /^(#\/\w*)?/.exec(location.hash); // The rest may name a key.
+    history.replaceState(null, "", location.pathname + location.search + tab);
+    location.reload();
+}
+
+// No draft may prevent that load. This listener precedes those of the modules that import this one.
+addEventListener("beforeunload", (event) => document.body.hidden && event.stopImmediatePropagation(), { capture: true });
+
+// "Back" may revive a page whose login has ended in a later one.
+addEventListener("pageshow", ({ persisted }) => persisted && token && loadAnew());
 
 export const hasToken = () => token !== "";
 
@@ -47,12 +68,13 @@ export class TokenForm {
         this.input = element("token");
         this.change = element("token-change");
         this.asked = false; // By the node: without a token nothing is shown.
+        this.reader = null; // The {token, user} whose responses this page has, if any.
         this.form.addEventListener("submit", (event) => this.use(event));
         this.change.addEventListener("click", () => this.toggle());
         element("token-forget").addEventListener("click", () => this.set(""));
         document.addEventListener("click", ({ target }) => target.matches(".another") && this.open());
         document.addEventListener("principal", () => this.showPrincipal());
-        element("token-keep").checked = hasToken();
+        element("token-keep").checked = keptToken !== null;
         this.show(false);
     }
 
@@ -65,23 +87,30 @@ export class TokenForm {
     }
 
     async logIn() {
-        const body = JSON.stringify({ name: element("token-user").value, password: this.input.value });
+        const name = element("token-user").value;
+        const body = JSON.stringify({ name, password: this.input.value });
         this.input.value = "";
+        this.input.focus();
         say("token-words", "");
         const { token: issued, message = "this node has no leader, or does not respond" } = await getJson(loginPath, { method: "POST", body });
-        if (issued) this.set(issued);
+        if (issued) this.set(issued, name);
         else say("token-words", message.includes("invalid user ID") ? "The name or the password is wrong." : `Cannot log in: ${message}.`);
     }
 
-    set(text) {
+    // `user` is the name for which the node has issued the token. Whoever logs in again keeps the page and its drafts.
+    set(text, user) {
+        const isKept = text !== "" && element("token-keep").checked;
+        useStorage(isKept ? "setItem" : "removeItem", place, text);
+        const isAnother = this.reader && text !== this.reader.token && !(user && user === this.reader.user);
+        if (isAnother && text && !isKept) useStorage("setItem", handover, text);
+        if (isAnother || text === "") return loadAnew();
         token = text;
         forgetPrincipal();
-        useStorage(text && element("token-keep").checked ? "setItem" : "removeItem", text);
         this.input.value = "";
         markSent(this.form, true);
         say("token-words", "");
         // One that the node asked for stays until it has answered.
-        if (this.asked) this.show(true);
+        if (this.asked) this.open();
         else this.close();
         this.onChange();
     }
@@ -90,6 +119,7 @@ export class TokenForm {
         const { name, role, credential = "none", prefixes, user = false } = principal() ?? {};
         if (credential === "none") return Object.assign(this.change, { textContent: "Login", title: "" });
         document.body.classList.toggle("users", user);
+        if (user && this.reader) this.reader.user = name;
         const noun = user ? "User" : credential === "token" ? "Token" : "Certificate";
         const rights = user ? (prefixes ? "limited" : "root") : prefixes ? `${role}, limited` : role;
         this.change.replaceChildren(`${noun} `, make("bdi", { class: "token-name" }, name ?? ""), ` (${rights})`);
@@ -101,7 +131,8 @@ export class TokenForm {
     ask(status, body) {
         document.body.classList.toggle("users", body.includes(loginPath));
         forgetPrincipal();
-        this.show(true);
+        for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
+        if (!this.asked) this.open();
         this.asked = true;
         if (hasUsers()) return `${token && "Your login has ended. "}Enter your name and password, as for etcdctl.`;
         if (body.includes('"reason":"limited_to_operations"')) {
@@ -114,6 +145,7 @@ export class TokenForm {
 
     // The node has answered: a form that it asked for is done with, one that somebody opened stays.
     answered() {
+        this.reader = { ...this.reader, token };
         refreshPrincipal(getJson);
         if (this.asked) this.close();
         this.asked = false;
@@ -141,6 +173,7 @@ export class TokenForm {
         if (open || token) this.change.hidden = false;
         this.change.setAttribute("aria-expanded", open);
         element("token-forget").hidden = !hasToken();
+        element("token-clears").hidden = this.reader === null || !hasToken();
         element("json-links").hidden = open || hasToken(); // A link sends no token.
     }
 }

@@ -11,9 +11,12 @@ from page_case import PageCase
 from webdriver import PATIENCE, wait_for
 
 TOKENS = {role: f"the-t0ken-of-{role}" for role in ("read", "write", "admin", "peer")} | {"query:next_mail": "the-t0ken-of-mailer"}
+TOKENS["read:billing/"] = "the-t0ken-of-billing"
 PUT = '{"op":"put","key":"a","value":1}'
 OFFERED_CHANGES = ("return [...document.querySelectorAll('#motion-start, #propose, #operate form button, #nodes [aria-haspopup]')]"
                    ".filter((one) => one.checkVisibility()).map((one) => one.textContent)")
+TRACES = """return [document.documentElement.outerHTML, location.href, window.earlier, JSON.stringify(history.state),
+    ...[...document.querySelectorAll("input, textarea")].map((field) => field.value)].join()"""
 
 
 class TokenCluster(PageCase):
@@ -124,6 +127,46 @@ class TokenCluster(PageCase):
         self.wait_for_words("#data .editor .pairs", "read only")
         offered = "return [...document.querySelectorAll('#data .keys button')].filter((one) => one.checkVisibility()).map((one) => one.textContent)"
         self.assertEqual(["Export", "✕"], self.browser.run(offered))
+        self.browser.take_log("browser")
+
+    def leave_traces(self):
+        """Writes a key, and opens it and its log entry. Leaves a draft, and a mark in the page's memory."""
+        self.sign_in("write")
+        self.send("propose", '{"op":"put","key":"s3cret-key","value":"s3cret-value"}')
+        index = str(self.cluster.ask(1, "/v1/status")["commit_index"])
+        self.wait_until_equal(index, lambda: self.browser.run("return document.getElementById('lanes-slider').ariaValueMax"))
+        self.browser.run("window.earlier = 's3cret'; document.getElementById('lanes-slider').focus()")
+        self.browser.press("\ue010")
+        self.wait_for_words("#entry-text", "s3cret-value")
+        self.browser.run("location.hash = '#/data/s3cret-key'")
+        self.wait_until_equal("s3cret-value", lambda: self.browser.run("return document.querySelector('#data textarea').value"))
+        self.browser.type_into("#data textarea", "s3cret-draft")
+        self.browser.click("#token-change")
+        self.wait_for_words("#token-form", "including unsaved input")
+
+    def test_nothing_stays_after_logging_out(self):
+        self.leave_traces()
+        self.browser.click("#token-forget")
+        self.wait_for_state("token")
+        self.assertNotIn("s3cret", self.browser.run(TRACES))
+        self.assertEqual(f"{self.url}/#/data", self.href())
+        self.assert_kept_nowhere()
+        self.browser.take_log("browser")
+
+    def test_nothing_stays_for_another_token(self):
+        self.leave_traces()
+        self.enter(TOKENS["read:billing/"])
+        self.wait_for_words("#token-change", "(read, limited)")
+        self.assertNotIn("s3cret", self.browser.run(TRACES))
+        self.assert_kept_nowhere()
+        self.browser.take_log("browser")
+
+    def test_the_field_has_the_focus_whenever_a_token_is_needed(self):
+        focused = "return document.activeElement.id"
+        self.assertEqual("token", self.browser.run(focused))
+        self.enter("wr0ng")
+        self.wait_for_words("#sentence", "rejects that token")
+        self.assertEqual("token", self.browser.run(focused))
         self.browser.take_log("browser")
 
     def test_a_reload_forgets_the_token_and_so_does_the_button(self):

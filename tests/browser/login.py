@@ -63,11 +63,13 @@ class Login(PageCase):
         self.assertFalse(self.is_shown("#tokens"))
         self.browser.click("#token-change")
         self.assertTrue(self.is_shown("#token-user"))
+        self.browser.run("window.earlier = true")
         self.call("auth/user/changepw", name="root", password="new")
         self.wait_for_words("#sentence", "Your login has ended. Enter your name and password")
         self.assertFalse(self.is_shown("#nodes"))
         self.enter("root", "new")
         self.wait_for_words("#operate", "Compact log")
+        self.assertTrue(self.browser.run("return window.earlier"), "the same user keeps the page")
         for place in (2, 3):
             self.cluster.kill(place)
         self.open_page(place="#/")

@@ -13,19 +13,6 @@ TOKENS = {role: f"the-long-t0ken-of-{role}" for role in ("read", "admin", "peer"
 SECRET = "return document.querySelector('#tokens-secret code')?.textContent"
 TRACES = "return document.documentElement.outerHTML + JSON.stringify([sessionStorage, localStorage, document.cookie, location.href])"
 
-# Holds the response to the next POST until the test calls `release`. `isDelivered` is set once the page has read it.
-HOLD_RESPONSE = """
-const send = window.fetch;
-window.fetch = async (path, request) => {
-    const response = await send(path, request);
-    if (request?.method !== "POST") return response;
-    const text = await response.text();
-    await new Promise((resolve) => (window.release = resolve));
-    response.text = async () => ((window.isDelivered = true), text);
-    return response;
-};
-"""
-
 
 class Tokens(PageCase):
     def setUp(self):
@@ -117,14 +104,3 @@ class Tokens(PageCase):
             self.assertNotIn(text, self.browser.run(TRACES))
         self.log_in("read")
         self.assertFalse(self.is_visible("#tokens"))
-
-    def test_a_response_after_logging_out_shows_no_secret(self):
-        self.browser.run(HOLD_RESPONSE)
-        self.create("late", "read")
-        wait_for(lambda: self.browser.run("return 'release' in window"), PATIENCE, "the response")
-        self.log_out()
-        self.browser.run("release()")
-        wait_for(lambda: self.browser.run("return window.isDelivered"), PATIENCE, "the page has read the response")
-        self.log_in("admin")
-        self.wait_for_words("#tokens-table", "late")
-        self.assertNotRegex(self.browser.run(TRACES), "raftd_[0-9a-f]{64}")
