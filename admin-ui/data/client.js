@@ -56,6 +56,12 @@ export function beginAttempt(headers) {
 export const recordRejection = (sent) => firstSentMs.delete(sent);
 
 /**
+ * Returns true if a write without a result may have taken effect.
+ * @param {DataRequest} request
+ */
+export const isInDoubt = ({ headers }) => firstSentMs.has(headers);
+
+/**
  * Throws an Error with a sentence for the user, and with the HTTP status if there is one. A long request has no timeout.
  * @param {DataRequest} request
  * @param {AbortSignal} [stop]

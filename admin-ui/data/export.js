@@ -11,7 +11,7 @@ export class KeyExport {
         this.view = view;
         button.addEventListener("click", () => {
             if (this.running) this.stop();
-            else this.run({ prefix: view.folder, contains: view.contains });
+            else this.run(view.folder, view.contains !== "");
         });
     }
 
@@ -21,18 +21,23 @@ export class KeyExport {
         this.button.textContent = "Export";
     }
 
-    /** @param {KeyFilter} filter */
-    async run(filter) {
+    /**
+     * A search does not narrow the export, because the file is named after the whole folder.
+     * @param {string} prefix
+     * @param {boolean} isSearching
+     */
+    async run(prefix, isSearching) {
         const running = (this.running = new AbortController());
         this.button.textContent = "Stop";
         try {
             const leases = new Set();
-            const entries = await this.store.listWhole(filter, running.signal);
+            const entries = await this.store.listWhole(prefix, running.signal);
             const lines = entries.map((entry) => this.store.exportLines(entry, leases));
-            const prefixWords = this.store.toText(filter.prefix)?.slice(-80).match(/[\p{L}\d]+/gu);
+            const prefixWords = this.store.toText(prefix)?.slice(-80).match(/[\p{L}\d]+/gu);
             const name = `raftd-${prefixWords?.join("-") ?? "keys"}.ndjson`;
             offerFile(new Blob(lines, { type: "application/x-ndjson" }), name);
-            this.view.setResult("fine", `Exported ${plural(lines.length, "key")} to ${name}.`);
+            const scope = isSearching ? " That is the whole folder, not only the matches." : "";
+            this.view.setResult("fine", `Exported ${plural(lines.length, "key")} to ${name}.${scope}`);
         } catch (error) {
             if (!running.signal.aborted) this.view.setResult("bad", `The export has failed. ${error.message}`);
         }

@@ -4,15 +4,16 @@
 import { make } from "../dom.js";
 import { bytes, duration, number, plural } from "../format.js";
 import { makeTable, makeTag } from "../parts.js";
-import { makeProposal, runWrite, send } from "./client.js";
+import { isInDoubt, makeProposal, runWrite, send } from "./client.js";
 import { decodeFile, readItems } from "./formats.js";
 import { fail, locate } from "./json.js";
 import { ActionDialog } from "./review.js";
 import { makeHint, makeNote, summarize } from "./show.js";
 import { hasTtl, readExisting, resolveValue, selectItems } from "./survey.js";
-import { encodeUtf8, toBytes, toByteString } from "./value.js";
+import { encodeUtf8, toBase64, toBytes, toByteString } from "./value.js";
 
 /** @typedef {{request: DataRequest, count: number, result?: WriteResult}} Write */
+/** @typedef {"overwrites" | "left out" | "new" | "same value"} Effect */
 
 const fileBytesMax = 32 * 1024 * 1024;
 const previewRows = 100;
@@ -21,6 +22,8 @@ const envelopeBytes = 64; // Of a transaction, around its operations.
 const typingMs = 300;
 const defaultEncoding = "UTF-8";
 const guardsLevel = 8; // The feature level from which set takes "untyped" and "unless_ttl".
+/** @type {Record<Effect, Tone | undefined>} A preview that cannot show all keys has them in this order. */
+const effectTones = { overwrites: "warn", "left out": undefined, new: "fine", "same value": undefined };
 
 /**
  * Throws a TextError if the cluster would reject the item.
@@ -68,12 +71,27 @@ function makePut(store, id, item, file) {
 }
 
 /**
- * Returns true if the result shows that the write has skipped no key.
- * @param {?WriteResult} result
+ * Returns the number of keys that a write has skipped, because another client has taken them.
+ * @param {Write} write
  */
-function isComplete(result) {
+function countSkipped({ result, count }) {
     const outcomes = result?.results?.map((one) => one.done) ?? result?.responses?.map((one) => one.response_txn.succeeded);
-    return result !== null && !result.isOmitted && (outcomes ?? []).every(Boolean);
+    return result === null ? count : (outcomes ?? []).filter((isDone) => !isDone).length;
+}
+
+/**
+ * @param {KeyStore} store
+ * @param {string} id
+ * @param {ImportItem} item
+ * @param {ImportFile} file
+ * @returns {Effect}
+ */
+function findEffect(store, id, item, file) {
+    const old = file.existing.get(id);
+    if (!old || hasTtl(old)) return old ? "left out" : "new";
+    const value = resolveValue(item, old, file);
+    const isComparable = old.value && !item.ttlMs && (store.isEtcd || old.value.isJson === value.isJson);
+    return isComparable && toBase64(old.value) === toBase64(value) ? "same value" : "overwrites";
 }
 
 /**
@@ -119,7 +137,7 @@ export class ImportDialog {
     pending;
 
     /**
-     * `done` resolves to the number of written keys, or to null if there are none.
+     * `done` resolves to null if the import was not begun.
      * @param {KeyStore} store
      * @param {string} folder
      */
@@ -146,8 +164,26 @@ export class ImportDialog {
         });
         this.file.focus();
         this.written = 0;
-        this.isInDoubt = false;
-        this.done = this.dialog.closed.then(() => this.written || null);
+        this.skipped = 0; // Keys that another client has taken since the preview.
+        this.unknown = 0; // Keys whose result the node has not kept.
+        this.isBegun = false;
+        this.error = ""; // Why the pending write has failed.
+        this.done = this.dialog.closed.then(() => (this.isBegun ? this.describeOutcome() : null));
+    }
+
+    /** @returns {DialogOutcome} */
+    describeOutcome() {
+        const { written, total, held, skipped, pending } = this;
+        const unknown = this.unknown + (pending && isInDoubt(pending.request) ? pending.count : 0);
+        const count = written === total ? plural(total, "key") : `only ${number(written)} of ${plural(total, "key")}`;
+        const sentences = [
+            written === total ? `Imported ${count}.` : `The import is incomplete: it has written ${count}.`,
+            unknown > 0 && `It may have written ${number(unknown)} more.`,
+            skipped > 0 && `It has left out ${plural(skipped, "key")} that another client took meanwhile.`,
+            held > 0 && `It has left out ${plural(held, "key")} with a TTL in the cluster.`,
+            this.error,
+        ];
+        return { tone: written < total ? "bad" : held > 0 ? "warn" : "fine", words: sentences.filter(Boolean).join(" ") };
     }
 
     /** @param {number} delayMs */
@@ -205,11 +241,10 @@ export class ImportDialog {
     makeRow(id, item, file) {
         const { store } = this;
         const { ttlMs } = item;
-        const old = file.existing.get(id);
-        const value = hasTtl(old) ? item.value : resolveValue(item, old, file);
-        const isSame = old?.value && !ttlMs && store.putOperation(id, old.value, {}) === store.putOperation(id, value, {});
-        const effect = isSame ? makeTag("same value") : old ? makeTag("overwrites", "warn") : makeTag("new", "fine");
-        const effects = hasTtl(old) ? [makeTag("left out")] : [effect, ttlMs ? ` for ${duration(ttlMs / 1000)}` : ""];
+        const effect = findEffect(store, id, item, file);
+        const isLeftOut = effect === "left out";
+        const value = isLeftOut ? item.value : resolveValue(item, file.existing.get(id), file);
+        const effects = [makeTag(effect, effectTones[effect]), ttlMs && !isLeftOut ? ` for ${duration(ttlMs / 1000)}` : ""];
         const cells = [[store.label(id)], summarize({ id, value, size: toBytes(value).length }), effects];
         return cells.map((nodes) => make("td", {}, ...nodes));
     }
@@ -220,14 +255,21 @@ export class ImportDialog {
      */
     showPreview(file, items) {
         const selected = selectItems(this.store, items, file.existing, file);
-        const rows = [...items].slice(0, previewRows).map(([id, item]) => this.makeRow(id, item, file));
-        const held = items.size - selected.size;
+        /** @type {Record<string, [string, ImportItem][]>} */
+        const groups = Object.fromEntries(Object.keys(effectTones).map((effect) => [effect, []]));
+        for (const [id, item] of items) groups[findEffect(this.store, id, item, file)].push([id, item]);
+        const isPartial = items.size > previewRows;
+        const shown = isPartial ? Object.values(groups).flat().slice(0, previewRows) : [...items];
+        const rows = shown.map(([id, item]) => this.makeRow(id, item, file));
+        const held = (this.held = items.size - selected.size);
+        const [overwritten, , created, same] = Object.values(groups).map(({ length }) => length);
         const sentences = [
             `${plural(items.size, "key")} (${file.format}).`,
-            items.size > previewRows && `These are the first ${previewRows}.`,
-            "Existing keys are overwritten.",
+            `The import creates ${plural(created, "key")} and overwrites ${plural(overwritten, "key")}.`,
+            same > 0 && `${plural(same, "key has", "keys have")} the same value already.`,
             held > 0 && `The import leaves out ${plural(held, "key")} with a TTL in the cluster.`,
             file.consulLocks > 0 && `It leaves out ${plural(file.consulLocks, "key")} of Consul's locks and semaphores.`,
+            isPartial && `The table has ${previewRows} of the keys, beginning with any that are overwritten.`,
         ];
         const warnings = [...file.warnings].map((warning) => makeNote("warn", warning));
         this.words.replaceChildren(sentences.filter(Boolean).join(" "), ...warnings);
@@ -235,7 +277,8 @@ export class ImportDialog {
         this.preview.replaceChildren(make("div", attributes, makeTable(["Key", "Value", "Effect"], rows)));
         this.total = selected.size;
         this.writes = eachWrite(this.store, selected, file);
-        const offer = () => this.dialog.offer(`Import ${plural(selected.size, "key")}`, () => this.writeAll());
+        const label = selected.size > 0 ? `Import ${plural(selected.size, "key")}` : null;
+        const offer = () => this.dialog.offer(label, () => this.start(file, selected));
         if (file.losses.size === 0) offer();
         else this.askForConsent(file, offer);
     }
@@ -252,24 +295,48 @@ export class ImportDialog {
         this.words.append(...notes, make("label", {}, consent, " Accept these losses"));
     }
 
+    /**
+     * Begins the import, unless it would now overwrite a key that the preview has counted as new.
+     * @param {ImportFile} file
+     * @param {Map<string, ImportItem>} items
+     */
+    async start(file, items) {
+        const isWanted = () => this.newest === file && this.dialog.node.open;
+        const absent = new Map([...items].filter(([id]) => !file.existing.has(id)));
+        const created = await readExisting(this.store, absent, isWanted);
+        if (!isWanted()) return;
+        if ([...created.values()].some((entry) => !hasTtl(entry))) {
+            await this.check(0);
+            this.words.prepend(makeNote("warn", "Nothing was imported, because another client has created some keys."));
+            return;
+        }
+        this.isBegun = true;
+        for (const field of this.dialog.body.querySelectorAll("input")) field.disabled = true;
+        this.dialog.offer("Continue", () => this.writeAll());
+        this.dialog.cancel.textContent = "Close";
+        await this.writeAll();
+    }
+
     // After an error, another call continues with the same request.
     async writeAll() {
         const { dialog, total } = this;
-        this.file.disabled = this.encoding.disabled = this.prefix.disabled = true;
-        dialog.confirm.textContent = "Continue";
-        dialog.cancel.textContent = "Close";
+        this.error = "";
         while (dialog.node.open && (this.pending ??= (await this.writes.next()).value)) {
-            this.pending.result = await runWrite(this.pending.request);
-            this.isInDoubt ||= !isComplete(this.pending.result);
-            this.written += this.pending.count;
-            this.pending = null;
+            const write = this.pending;
             this.words.textContent = `${number(this.written)} of ${plural(total, "key")} are written.`;
+            write.result = await runWrite(write.request).catch((error) => {
+                this.error = error.message;
+                throw error;
+            });
+            const skipped = countSkipped(write);
+            if (write.result?.isOmitted) this.unknown += write.count;
+            else this.written += write.count - skipped;
+            this.skipped += skipped;
+            this.pending = null;
         }
-        if (this.written === total && this.isInDoubt) {
-            dialog.offer(null);
-            this.words.textContent = "";
-            throw new Error("Keys that another client took meanwhile may be left out. Import again to see which.");
-        }
-        if (this.written === total) dialog.node.close();
+        if (this.written === total) return dialog.node.close();
+        dialog.offer(null);
+        this.words.textContent = "";
+        throw new Error(`${this.describeOutcome().words} Import again to see which keys differ.`);
     }
 }

@@ -78,12 +78,8 @@ export class KeysView {
         });
         this.part("changes").addEventListener("click", () => this.goToChanges({ prefix: this.folder }));
         this.part("new").addEventListener("click", () => this.startKey());
-        this.part("import").addEventListener("click", () =>
-            this.runDialog(new ImportDialog(this.store, this.folder).done, "Imported"),
-        );
-        this.part("remove").addEventListener("click", () =>
-            this.runDialog(reviewFolderDeletion(this.store, this.folder), "Deleted"),
-        );
+        this.part("import").addEventListener("click", () => this.runDialog(new ImportDialog(this.store, this.folder).done));
+        this.part("remove").addEventListener("click", () => this.runDialog(reviewFolderDeletion(this.store, this.folder)));
         this.list.frame.addEventListener("click", (/** @type {ElementEvent<MouseEvent>} */ event) => this.onClick(event));
         document.addEventListener("keydown", (/** @type {ElementEvent<KeyboardEvent>} */ event) => this.onKey(event));
     }
@@ -132,14 +128,11 @@ export class KeysView {
         }, movingMs);
     }
 
-    /**
-     * @param {Promise<?number>} done
-     * @param {string} verb
-     */
-    async runDialog(done, verb) {
-        const count = await done;
-        if (count === null) return;
-        this.setResult("fine", `${verb} ${plural(count, "key")}.`);
+    /** @param {Promise<?DialogOutcome>} done */
+    async runDialog(done) {
+        const outcome = await done;
+        if (outcome === null) return;
+        this.setResult(outcome.tone, outcome.words);
         this.result.focus(); // The dialog's button may disappear.
         this.changes.refresh();
         this.panel.restart();

@@ -3,7 +3,7 @@
 import { make } from "../dom.js";
 import { dateAndTime, number, plural } from "../format.js";
 import { makeProposal, runWrite } from "./client.js";
-import { ActionDialog, growthMax, showCommand } from "./review.js";
+import { ActionDialog, showCommand } from "./review.js";
 import { makeHint, makeNote } from "./show.js";
 
 const limitWords =
@@ -12,6 +12,9 @@ const finalWords = "It may not be possible to undo this revert: it may be too la
 
 /** @param {WriteResult} result */
 const countKeys = ({ restored, deleted }) => restored + Number(deleted);
+
+/** @param {WriteResult} plan */
+const identifyPlan = ({ restored, deleted, keys }) => JSON.stringify([restored, deleted, keys]);
 
 /**
  * Returns a list of names, which are the first of `count` keys.
@@ -80,7 +83,7 @@ class RevertDialog extends ActionDialog {
         // A retry has no dry run, because the first attempt may have been applied.
         const plan = this.isSent ? null : await this.runDry();
         const hasBecomeFinal = plan?.revertible === false && confirmed.revertible !== false;
-        if (hasBecomeFinal || (plan && countKeys(plan) > countKeys(confirmed) * growthMax)) {
+        if (hasBecomeFinal || (plan && identifyPlan(plan) !== identifyPlan(confirmed))) {
             return this.showPlan(plan, makeNote("warn", "Nothing was reverted, because more keys have changed."));
         }
         if (!this.node.open) return;

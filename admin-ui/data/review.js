@@ -8,8 +8,6 @@ import { queryObject, runWrite } from "./client.js";
 import { isSecret } from "./kubernetes.js";
 import { coverIf, makeNote, showExactDifference } from "./show.js";
 
-export const growthMax = 1.1; // A number of keys that has grown more since it was shown needs another confirmation.
-
 /**
  * Returns true for Ctrl+Enter, and keeps it from also pressing the button that has the focus by then.
  * @param {FieldKeyEvent} event
@@ -165,9 +163,9 @@ export async function reviewChange(store, { verb, id, value, seen, expiry, isRev
  * @returns {Promise<FolderFacts>}
  */
 async function inspectFolder(store, prefix) {
-    const { count } = await store.list({ prefix, limit: 1, longest: 1 });
+    const { count, revision } = await store.list({ prefix, limit: 1, longest: 1 });
     const { revertible = false, expiring = 0 } = store.hasHistory ? await queryObject({ op: "revertible", prefix }) : {};
-    return { count, revertible, expiring };
+    return { count, revision, revertible, expiring };
 }
 
 /**
@@ -188,31 +186,43 @@ function describeRevertibility(store, { revertible, expiring }) {
 }
 
 /**
- * Resolves to the number of deleted keys, or to null if the user has cancelled.
+ * Deletes as many keys as the user has confirmed, or none. Resolves to null if the user has cancelled.
  * @param {KeyStore} store
  * @param {string} prefix
- * @returns {Promise<?number>}
+ * @returns {Promise<?DialogOutcome>}
  */
 export async function reviewFolderDeletion(store, prefix) {
     const dialog = new ActionDialog(`Delete all keys in ${store.label(prefix)}`);
-    const request = store.deleteFolderRequest(prefix);
-    let deleted = null;
+    /** @type {?DialogOutcome} */
+    let outcome = null;
+    /** @param {FolderFacts} facts */
+    const askAgain = (facts) => show(facts, makeNote("warn", "Nothing was deleted, because the folder has changed."));
     /** @param {FolderFacts} facts @param {...HTMLElement} notes */
     const show = (facts, ...notes) => {
         const { count } = facts;
+        const request = store.deleteFolderRequest(prefix, facts);
         const words = make("p", {}, `This deletes ${plural(count, "key")}, including those in subfolders.`);
-        dialog.body.replaceChildren(...notes, words, ...describeRevertibility(store, facts), showCommand(request));
+        const plan = [words, ...describeRevertibility(store, facts), showCommand(request)];
+        dialog.body.replaceChildren(...notes, ...(count > 0 ? plan : [make("p", {}, "The folder has no keys.")]));
+        let isSent = false;
         const write = async () => {
-            const now = await inspectFolder(store, prefix);
-            if (now.count > count * growthMax || (facts.revertible && !now.revertible && now.count > 0)) {
-                return show(now, makeNote("warn", "Nothing was deleted, because the folder has grown."));
+            // A retry counts no keys, because the first attempt may have deleted them.
+            const now = isSent ? facts : await inspectFolder(store, prefix);
+            if (now.count !== count || now.expiring > facts.expiring || (facts.revertible && !now.revertible)) {
+                return askAgain(now);
             }
-            deleted = Number((await runWrite(request)).deleted ?? 0);
+            if (!dialog.node.open) return;
+            isSent = true;
+            const result = await runWrite(request);
+            if (result === null) return askAgain(await inspectFolder(store, prefix));
+            if (result.isOmitted) throw new Error("The node has not kept the result. Cancel, and check the folder.");
+            const { deleted = 0 } = result.responses?.[0].response_delete_range ?? result;
+            outcome = { tone: "fine", words: `Deleted ${plural(Number(deleted), "key")}.` };
             dialog.node.close();
         };
-        dialog.offer(`Delete ${plural(count, "key")}`, write, true);
+        dialog.offer(count > 0 ? `Delete ${plural(count, "key")}` : null, write, true);
     };
     dialog.run(async () => show(await inspectFolder(store, prefix)));
     await dialog.closed;
-    return deleted;
+    return outcome;
 }

@@ -11,6 +11,7 @@ import {
 
 export const longestListed = 500; // Bytes of a value in a list.
 const historyLevel = 8;
+const txnKeysMax = 100000; // A transaction of `etcd` may always compare and delete this many keys.
 
 /**
  * Returns true if the state machine records the changes of its keys at that feature level.
@@ -25,8 +26,6 @@ export const isPrefix = (grant) => "prefix" in grant || "prefix_base64" in grant
 const escapeByte = (sign) => (byte) => sign + byte.charCodeAt(0).toString(16).padStart(2, "0").toUpperCase();
 /** @param {string} id */
 const quote = (id) => reveal(JSON.stringify(id));
-/** @param {string} text */
-const toLowerAscii = (text) => text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 
 // Each subclass adds the members of a KeyCodec.
 export class Store {
@@ -91,21 +90,20 @@ export class Store {
     }
 
     /**
-     * Returns all keys that a filter selects, as one state.
+     * Returns all keys with the prefix, as one state.
      * @this {KeyStore}
-     * @param {KeyFilter} filter
+     * @param {string} prefix
      * @param {AbortSignal} signal
      */
-    async listWhole({ prefix, contains = "" }, signal) {
+    async listWhole(prefix, signal) {
         const [inUrl] = prefix.split(/[\0\p{Cs}]/u); // No URL can name the rest.
         const key = this.toByteString(inUrl).replace(/\W/g, escapeByte("%"));
         const { text } = await send({ path: readPath(`v1/kv/?key=${key}&prefix&whole&meta`), isLong: true }, signal);
         const { entries, more } = members(text);
         if (more !== "false") throw new Error("The response is incomplete.");
-        const search = toLowerAscii(this.toId(contains));
         return items(entries)
             .map((item) => this.parseListed(members(item)))
-            .filter(({ id }) => id.startsWith(prefix) && toLowerAscii(id.slice(prefix.length)).includes(search));
+            .filter(({ id }) => id.startsWith(prefix));
     }
 
     /**
@@ -184,14 +182,13 @@ export class Store {
     }
 
     /**
+     * Returns the request that deletes a folder unless it has gained keys since `seen`.
      * @this {KeyStore}
      * @param {string} prefix
+     * @param {FolderFacts} seen
      */
-    deleteFolderRequest(prefix) {
-        const path = this.pathOf(prefix);
-        return path
-            ? makeWrite("DELETE", addParameter(path, "prefix"), {})
-            : makeProposal(this.deleteFolderCommand(prefix));
+    deleteFolderRequest(prefix, seen) {
+        return makeProposal(this.deleteFolderCommand(prefix, seen));
     }
 }
 
@@ -306,8 +303,13 @@ class HashmapStore extends Store {
      */
     deleteCommand = (id, seen) =>
         `{"op":"txn","if":[{"key":${quote(id)},${condition(seen)}}],"then":[{"op":"delete","key":${quote(id)}}]}`;
-    /** @param {string} prefix */
-    deleteFolderCommand = (prefix) => `{"op":"delete","prefix":${quote(prefix)}}`;
+    /**
+     * "count" has the same feature level as the history.
+     * @param {string} prefix
+     * @param {FolderFacts} seen
+     */
+    deleteFolderCommand = (prefix, { count }) =>
+        `{"op":"delete","prefix":${quote(prefix)}${this.hasHistory ? `,"count":${count}` : ""}}`;
 }
 
 // A service's keys are those of a `hashmap`, but its handlers get all commands, and all queries to /v1/query.
@@ -366,12 +368,13 @@ class EtcdStore extends Store {
      */
     parseList(result) {
         /** @typedef {EtcdPair & {folder?: string, count?: string}} PairOrFolder */
-        /** @type {{entries: PairOrFolder[], more?: boolean, after?: string, count?: string}} */
-        const { entries, more = false, after, count = "0" } = JSON.parse(result);
+        /** @typedef {{revision: string}} Header */
+        /** @type {{entries: PairOrFolder[], more?: boolean, after?: string, count?: string, header: Header}} */
+        const { entries, more = false, after, count = "0", header } = JSON.parse(result);
         const found = entries.map((one) =>
             one.key ? this.makeEntry(one) : { id: atob(one.folder), isFolder: true, count: Number(one.count) },
         );
-        return { entries: found, more, after: after && atob(after), count: Number(count) };
+        return { entries: found, more, after: after && atob(after), count: Number(count), revision: header.revision };
     }
 
     /**
@@ -443,8 +446,19 @@ class EtcdStore extends Store {
      */
     deleteCommand = (id, seen) =>
         `{"txn":{"compare":${compare(id, seen)},"success":[{"request_delete_range":{"key":"${btoa(id)}"}}]}}`;
-    /** @param {string} prefix */
-    deleteFolderCommand = (prefix) => JSON.stringify({ deleteprefix: { prefix: btoa(prefix) } });
+
+    /**
+     * @param {string} prefix
+     * @param {FolderFacts} seen
+     */
+    deleteFolderCommand(prefix, { count, revision }) {
+        if (count > txnKeysMax) return JSON.stringify({ deleteprefix: { prefix: btoa(prefix) } });
+        const stem = prefix.replace(/\xff+$/, "");
+        const end = stem ? stem.slice(0, -1) + String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1) : "\0";
+        const range = { key: btoa(prefix), range_end: btoa(end) };
+        const hasNoNewKey = { ...range, target: "CREATE", result: "LESS", create_revision: String(BigInt(revision) + 1n) };
+        return JSON.stringify({ txn: { compare: [hasNoNewKey], success: [{ request_delete_range: range }] } });
+    }
 }
 
 /** @type {Map<string, KeyStore>} */

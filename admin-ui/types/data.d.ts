@@ -56,6 +56,8 @@ interface KeyPage {
     more: boolean;
     after?: string;
     count?: number;
+    /** The store's revision, with `etcd`. */
+    revision?: string;
 }
 
 /** One key, or all keys with a prefix. */
@@ -82,6 +84,8 @@ interface KeyChange {
 /** A folder that is about to be deleted. */
 interface FolderFacts {
     count: number;
+    /** The revision at which the keys were counted, with `etcd`. */
+    revision?: string;
     /** Whether the history would record the deletion with its values. */
     revertible: boolean;
     /** The number of keys with a TTL, which a revert would not restore. */
@@ -169,7 +173,7 @@ interface KeyCodec {
     batchCommand(operations: string[]): string;
     exportLines(entry: Entry, leases: Set<string>): string;
     deleteCommand(id: string, seen: Entry): string;
-    deleteFolderCommand(prefix: string): string;
+    deleteFolderCommand(prefix: string, seen: FolderFacts): string;
 }
 
 type KeyStore = import("../data/store.js").Store & KeyCodec;
@@ -226,8 +230,14 @@ interface WriteResult {
     ID?: string;
     /** The outcome of each operation of a transaction, with `hashmap`. */
     results?: { done: boolean }[];
-    /** The outcome of each nested transaction, with `etcd`. */
-    responses?: { response_txn: { succeeded?: boolean } }[];
+    /** The outcome of each operation of a transaction, with `etcd`. */
+    responses?: { response_txn?: { succeeded?: boolean }; response_delete_range?: { deleted?: string } }[];
+}
+
+/** What a dialog has done, for the line above the list. */
+interface DialogOutcome {
+    tone: Tone;
+    words: string;
 }
 
 /** A key that was pressed in a field, or in an element without `form`. */

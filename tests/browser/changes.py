@@ -167,10 +167,12 @@ class Changes(ChangesCase):
         self.press("Revert 111 keys")
         self.wait_for_dialog("Nothing was reverted, because more keys have changed.")
         self.put("app/last", 1)
+        self.press("Revert 131 keys")
+        self.wait_for_dialog("delete 22 keys")
         self.browser.run(LOSE_NEXT_RESPONSE)
-        self.press("Revert 131 keys")
+        self.press("Revert 132 keys")
         self.wait_for_dialog("may have been applied")
-        self.press("Revert 131 keys")
+        self.press("Revert 132 keys")
         self.wait_for_dialog("Restored 110 keys and deleted 22 keys.")
         self.assertEqual(["app/lock"], self.list_named_keys("Skipped keys"))
         self.check_viewports("reverted")
@@ -306,7 +308,7 @@ class ChangesWithTokens(ChangesCase):
         self.press("Revert the folder")
         self.wait_for_dialog("billing/flag")
         self.browser.run("document.getElementById('token-forget').click()")
-        self.wait_until_idle()
+        self.wait_for_state("token")
         self.assertNotIn("billing/flag", self.browser.run("return document.body.textContent"))
 
     def test_a_log_entry_shows_the_author_of_its_stamp(self) -> None:

@@ -35,6 +35,7 @@ import etcd_members  # noqa: E402
 import failing  # noqa: E402
 import failover  # noqa: E402
 import faults  # noqa: E402
+import folders  # noqa: E402
 import foreign  # noqa: E402
 import helm  # noqa: E402
 import history  # noqa: E402
@@ -68,7 +69,7 @@ CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, outages.O
             access.TokenCluster, foreign.ForeignPages, caching.Caching]
 CLUSTERS += [*data.CASES, *changes.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs, tokens.Tokens]
 CLUSTERS += [bundle.WithBundle, bundle.MissedBundle, helm.UnderHelm, services.Services, services.Timers, auction.Auction]
-CLUSTERS += [*editing.CASES, screenshots.Screenshots]
+CLUSTERS += [*editing.CASES, *folders.CASES, screenshots.Screenshots]
 
 
 def make_suite(browser, url, nodes, pictures):
