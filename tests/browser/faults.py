@@ -29,17 +29,17 @@ class ClusterPage(PageCase):
 
     size = 3
     flags = ()
-    election = f"{ELECTION_SECONDS}s"
+    place = "#/all"
 
     def setUp(self):
         if self.raftd is None:
             self.skipTest("needs --raftd to start nodes of its own")
-        self.cluster = Cluster(self.raftd, self.size, *self.flags, election=self.election).__enter__()
+        self.cluster = Cluster(self.raftd, self.size, *self.flags).__enter__()
         self.addCleanup(self.cluster.__exit__)
         self.leader = wait_for(self.cluster.leader, PATIENCE, "a leader")
         self.followers = [node_id for node_id in self.cluster.ports if node_id != self.leader]
         self.url = self.cluster.url(self.followers[0])
-        self.open_page(self.url)
+        self.open_page(self.url, place=self.place)
 
     def role(self, node_id):
         return next((row["role"] for row in self.rows() if row["key"] == node_id), None)

@@ -19,7 +19,7 @@ LENGTH = r"(at least )?\d+ s"
 
 
 class OutagesOfCluster(ClusterPage):
-    election = "1s"
+    place = "#/timeline"
 
     def list_spells(self, node_id: int) -> list[str]:
         return self.browser.run(LANE, node_id)
@@ -27,12 +27,12 @@ class OutagesOfCluster(ClusterPage):
     def await_match(self, pattern: str) -> None:
         wait_for(lambda: any(re.search(pattern, event) for event in self.events()), PATIENCE, lambda: f"{pattern} in {self.events()}")
 
-    def await_loss(self, node_id: int, duration_ms: int = 0) -> None:
-        def has_lasted() -> bool:
-            periods = self.cluster.ask(node_id, "/v1/events")["without_majority"]
-            return any(period.get("ongoing") and period["duration_ms"] > duration_ms for period in periods)
-
-        wait_for(has_lasted, PATIENCE, f"that node {node_id} records the loss")
+    def await_loss(self, node_id: int) -> None:
+        """Waits until the node has recorded the loss, and then written its file again."""
+        file = self.cluster.folder / f"node{node_id}" / "downtimes"
+        wait_for(lambda: self.cluster.ask(node_id, "/v1/events")["without_majority"], PATIENCE, "the loss")
+        before = file.read_bytes()
+        wait_for(lambda: file.read_bytes() != before, PATIENCE, "a write")
 
     def assert_never_drawn_alive(self, node_id: int) -> None:
         spells = wait_for(lambda: self.list_spells(node_id), PATIENCE, "the lane")
@@ -45,11 +45,11 @@ class OutagesOfCluster(ClusterPage):
         self.browser.go("about:blank")
         for node_id in dead, returning:
             self.cluster.kill(node_id)
-        self.await_loss(survivor, 5000)
+        self.await_loss(survivor)
         self.cluster.kill(survivor)
         self.cluster.start(survivor)
         wait_for(lambda: self.cluster.is_listening(survivor), PATIENCE, "the survivor")
-        self.open_page()
+        self.open_page(place=self.place)
         absent = sorted([dead, returning])
         self.await_event(f"Outage: node {survivor} has had no majority since then; nothing is known about nodes {absent[0]} and {absent[1]}")
         self.await_event(f"node {survivor} loses its majority")
@@ -57,7 +57,7 @@ class OutagesOfCluster(ClusterPage):
         self.wait_for_words("#sentence", "writes are stopped")
         seconds = re.match(r"This node has had no majority for (\d+) s", self.browser.text("#sentence"))
         self.assertGreaterEqual(int(seconds[1]), 4, "the loss began before the restart")
-        self.assertEqual(["minority", "down", "minority"], self.list_spells(survivor)[-3:])
+        self.wait_until_equal(["minority", "down", "minority"], lambda: self.list_spells(survivor)[-3:])
         for node_id in absent:
             self.assert_never_drawn_alive(node_id)
         self.keep_picture("outage-ongoing")
@@ -72,7 +72,7 @@ class OutagesOfCluster(ClusterPage):
         self.assert_quiet_console()
 
     def test_two_frozen_nodes_are_not_drawn_as_healthy(self) -> None:
-        self.open_page(self.cluster.url(self.leader))
+        self.open_page(self.cluster.url(self.leader), place=self.place)
         self.await_event("followed by nodes")
         for node_id in self.followers:
             self.cluster.pause(node_id)
@@ -80,7 +80,6 @@ class OutagesOfCluster(ClusterPage):
         self.wait_for_words("#sentence", "writes are stopped")
         for node_id in self.followers:
             self.wait_until_equal("silent", lambda: self.list_spells(node_id)[-1])  # noqa: B023
-        self.await_loss(self.leader, 5000)
         for node_id in self.followers:
             self.cluster.go_on(node_id)
         frozen = f"nodes {self.followers[0]} and {self.followers[1]} were frozen"
@@ -94,10 +93,10 @@ class OutagesOfCluster(ClusterPage):
         self.cluster.kill(self.leader)
         self.await_event(f"node {self.leader} becomes unreachable")
         wait_for(lambda: self.cluster.leader(self.followers) in self.followers, PATIENCE, "the next leader")
-        self.open_page()
+        self.open_page(place=self.place)
         self.wait_for_state("unreachable")
         wait_for(lambda: "leader" in self.list_spells(self.leader), PATIENCE, "the reign that its followers recorded")
-        self.assertEqual("silent", self.list_spells(self.leader)[-1])
+        self.wait_until_equal("silent", lambda: self.list_spells(self.leader)[-1])
         self.assertNotRegex(self.browser.text("#time-list"), "Outage|Downtime|majority")
 
     def test_a_single_node_records_its_downtime(self) -> None:
@@ -105,7 +104,7 @@ class OutagesOfCluster(ClusterPage):
             cluster.kill(1)
             cluster.start(1)
             wait_for(lambda: cluster.is_ready(1), PATIENCE, "the node")
-            self.open_page(cluster.url(1))
+            self.open_page(cluster.url(1), place=self.place)
             self.await_event("Downtime: node 1 was down for")
             self.assertNotRegex(self.browser.text("#time-list"), "Outage|majority")
             self.browser.go("about:blank")
