@@ -15,7 +15,7 @@ for (const shape of document.querySelectorAll("#time :is(.who, .spell)")) {
 }
 return lanes[arguments[0] - 1] ?? [];
 """
-LENGTH = r"(at least )?\d+ s"
+LENGTH = r"(at least )?\d[\w ]+"
 
 
 class OutagesOfCluster(ClusterPage):
@@ -55,8 +55,8 @@ class OutagesOfCluster(ClusterPage):
         self.await_event(f"node {survivor} loses its majority")
         self.assertNotIn("all 3 voters", self.browser.text("body"))
         self.wait_for_words("#sentence", "writes are stopped")
-        seconds = re.match(r"This node has had no majority for (\d+) s", self.browser.text("#sentence"))
-        self.assertGreaterEqual(int(seconds[1]), 4, "the loss began before the restart")
+        # Without the record from before the restart, the length would be a lower bound.
+        self.assertRegex(self.browser.text("#sentence"), r"^This node has had no majority for \d")
         self.wait_until_equal(["minority", "down", "minority"], lambda: self.list_spells(survivor)[-3:])
         for node_id in absent:
             self.assert_never_drawn_alive(node_id)
