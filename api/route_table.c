@@ -90,6 +90,7 @@ const struct route route_table[] = {
     GET("/v1/cluster", cluster_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),
     GET("/v1/cluster/watch", cluster_watch_handle, WATCH, MONITORING, 0),
     GET("/v1/doctor", doctor_handle, STATUS, READ, PARAMETER_STEPS | PARAMETER_PRETTY),
+    GET("/v1/doctor/steps", doctor_handle_steps, STATUS, LIMITED_READ, PARAMETER_TASK | PARAMETER_PRETTY),
     GET("/v1/events", events_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),
     GET("/v1/trace/{id}", trace_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),
     GET("/v1/failover", failover_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),

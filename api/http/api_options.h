@@ -34,6 +34,8 @@ struct api_options {
     const char *const *allow_hosts;        /* --allow-host, NULL-terminated; may be NULL. */
     const char *const *allow_origins;      /* --allow-origin, NULL-terminated; may be NULL. */
     struct tokens *tokens;                 /* --token-file; NULL: authentication is off. */
+    const char *token_file;                /* Its path, for advice. */
+    const char *machine_path;              /* --machine, if that is a library or a program; otherwise NULL. */
     struct audit *audit;                   /* --audit-log; NULL: none. */
     const struct backups *backups;         /* For /metrics; NULL: this node makes no backups. */
     const struct absences *absences;       /* For /v1/events; may be NULL. */

@@ -42,7 +42,7 @@ enum {
     API_SMALL_BODY = 64 * 1024,            /* Size up to which a body is allocated at once. */
     API_BODY_STEP = 2 * 1024 * 1024,       /* Size up to which a peer's body is allocated at once. */
     API_LINE_BYTES = 512,                  /* Maximum size of the response to one line, without its result. */
-    API_DOCTORS_MAX = 4,                   /* Concurrent GET /v1/doctor: each queries all members, and they each other. */
+    API_DOCTORS_MAX = 4,                   /* Concurrent checkups: each queries all members, and they each other. */
     API_TRACES_MAX = 4,                    /* Concurrent GET /v1/trace and the like: each queries all members. */
     API_STATUS_ROUNDS_MAX = 4,             /* Concurrent status rounds for /v1/cluster: each queries all members. */
     API_REDIRECTS_MAX = 32,                /* Concurrent requests to the leader for its client URL. */
@@ -82,12 +82,13 @@ struct api {
     struct peer_hosts *peer_hosts; /* Owned; NULL unless peers have a certificate of their own. */
     /* Searches the table of all routes, like route_search. */
     const struct route *(*find_route)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
-    void *extension_state; /* State of options.extension_api; NULL: there is none. */
-    bool has_work;         /* The extension API has yielded, so the loop must not sleep. */
-    size_t watches;        /* Open watches of this node's clients. */
-    size_t doctors;        /* GET /v1/doctor requests in progress. */
-    size_t traces;         /* Requests in progress that gather records from all members. */
-    size_t redirects;      /* Redirects that wait for the leader's client URL. */
+    void *extension_state;             /* State of options.extension_api; NULL: there is none. */
+    bool has_work;                     /* The extension API has yielded, so the loop must not sleep. */
+    size_t watches;                    /* Open watches of this node's clients. */
+    size_t doctors;                    /* Checkups of GET /v1/doctor in progress. */
+    struct doctor_survey *next_survey; /* The checkup that further requests wait for; NULL: none. */
+    size_t traces;                     /* Requests in progress that gather records from all members. */
+    size_t redirects;                  /* Redirects that wait for the leader's client URL. */
     uint64_t now_ms;
     bool draining;            /* Responses to clients close their connections. */
     bool stopping;            /* No more connections are accepted. */

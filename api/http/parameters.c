@@ -99,6 +99,12 @@ static const struct parameter rows[] = {
     {"session", PARAMETER_SESSION, "a number from 1 to 9007199254740991", read_session},
     {"seq", PARAMETER_SESSION, "a number from 1 to 9007199254740991", read_sequence},
     {"pretty", PARAMETER_PRETTY, "true, false or without a value", read_pretty},
+    {"for", PARAMETER_TASK, "", NULL},
+    {"id", PARAMETER_TASK, "", NULL},
+    {"url", PARAMETER_TASK, "", NULL},
+    {"role", PARAMETER_TASK, "", NULL},
+    {"name", PARAMETER_TASK, "", NULL},
+    {"port", PARAMETER_TASK, "", NULL},
     {"q", PARAMETER_QUERY, "", NULL}, /* Any length: taken as it is. */
 };
 enum { ROW_COUNT = sizeof rows / sizeof rows[0] };
@@ -122,6 +128,9 @@ bool parameters_include(unsigned known, const struct target_pair *pair) {
 }
 
 static bool read_pair(const struct parameter *row, const struct target_pair *pair, struct parameters *parameters) {
+    if (row->bit == PARAMETER_TASK) {
+        return true;
+    }
     if (row->read == NULL) {
         parameters->has_query = true;
         parameters->query = pair->value;

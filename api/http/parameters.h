@@ -25,6 +25,7 @@ enum {
     PARAMETER_KEYS = 1 << 10,       /* Those of /v1/kv, which its handlers parse. They reject unknown parameters. */
     PARAMETER_STEPS = 1 << 11,      /* steps=true|false. */
     PARAMETER_PRETTY = 1 << 12,     /* pretty */
+    PARAMETER_TASK = 1 << 14,       /* Those of /v1/doctor/steps, whose values its handler parses. */
     PARAMETER_PATIENT = 1 << 15     /* The timeout is a minute by default. */
 };
 

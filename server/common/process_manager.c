@@ -134,7 +134,7 @@ struct service service_detect(void) {
 
 /* -- Commands for compose -- */
 
-/* admin-ui/compose.js words some of these calls, too. Put anything longer than one call into a script. */
+/* Put anything longer than one call into a script. */
 
 const char *service_get_compose_program(const struct service *service) {
     return service->is_compose_1 ? COMPOSE_1 : COMPOSE;
@@ -183,16 +183,18 @@ static struct service_command format_compose_command(const struct service *servi
     }
 }
 
+struct service_command service_format_resize(const struct service *service, uint64_t size) {
+    return format_script(service, "resize.sh ", size);
+}
+
 struct service_command service_format_addition(const struct service *service, uint64_t id) {
     return id <= SERVICE_COMPOSE_LISTED_NODES ? format_compose_command(service, SERVICE_REBUILD, id)
-                                              : format_script(service, "resize.sh ", SERVICE_COMPOSE_NODES);
+                                              : service_format_resize(service, SERVICE_COMPOSE_NODES);
 }
 
 /* -- Commands for Helm -- */
 
-/* admin-ui/helm.js words some of these calls, too. */
-
-struct service_command service_format_kubectl(const struct service *service, const char *before, uint64_t id) {
+static struct service_command format_kubectl(const struct service *service, const char *before, uint64_t id) {
     struct service_command command = {.form = SERVICE_RUNNABLE};
     text_append(command.text, sizeof command.text, "kubectl -n %s %s%s-%" PRIu64, service->helm.namespace, before,
                 service->helm.stateful_set, id - 1);
@@ -220,19 +222,19 @@ static struct service_command format_helm_command(const struct service *service,
     }
     switch (action) {
     case SERVICE_LOG:
-        return service_format_kubectl(service, "logs ", id);
+        return format_kubectl(service, "logs ", id);
     case SERVICE_RESTART:
-        return service_format_kubectl(service, "delete pod ", id);
+        return format_kubectl(service, "delete pod ", id);
     case SERVICE_REBUILD: /* The claim stays until its pod is gone. */
-        command = service_format_kubectl(service, "delete pvc data-", id);
+        command = format_kubectl(service, "delete pvc data-", id);
         text_append(command.text, sizeof command.text, " --wait=false && %s",
-                    service_format_kubectl(service, "delete pod ", id).text);
+                    format_kubectl(service, "delete pod ", id).text);
         return command;
     case SERVICE_RECOVER:
         return service_format_upgrade(service,
                                       " --timeout 30m --set restore.id=$(date +%s),restore.from=survivor,restore.file=");
     default: /* Kubernetes starts and stops the pods, and an empty one replaces its member. */
-        return service_format_kubectl(service, "describe pod ", id);
+        return format_kubectl(service, "describe pod ", id);
     }
 }
 
@@ -249,10 +251,10 @@ void service_include_node(const struct service *service, uint64_t id, struct ser
 struct service_command service_format_exec(const struct service *service, uint64_t id, const char *program) {
     struct service_command command = {.form = SERVICE_RUNNABLE};
     if (service->manager == SERVICE_COMPOSE) {
-        const bool passes_token = service->needs_token && strncmp(program, "raftctl ", strlen("raftctl ")) == 0;
+        const bool passes_token = service->needs_token && strncmp(program, "raftctl", strlen("raftctl")) == 0;
         append_compose(service, "", passes_token ? "exec -T -e RAFTCTL_TOKEN" : "exec -T", id, &command);
     } else if (service->manager == SERVICE_HELM) {
-        command = service_format_kubectl(service, "exec ", id);
+        command = format_kubectl(service, "exec ", id);
         text_append(command.text, sizeof command.text, " --");
     }
     text_append(command.text, sizeof command.text, "%s%s", command.text[0] != '\0' ? " " : "", program);

@@ -32,7 +32,7 @@ enum service_action {
     SERVICE_SHOW_INODES
 };
 
-enum { SERVICE_NAME_SIZE = 64, SERVICE_COMMAND_SIZE = 512 };
+enum { SERVICE_NAME_SIZE = 64, SERVICE_COMMAND_SIZE = 1024 };
 
 /* The first nodes are in the list of --cluster. resize.sh adds the others. */
 enum { SERVICE_COMPOSE_LISTED_NODES = 3, SERVICE_COMPOSE_NODES = 5 };
@@ -90,8 +90,8 @@ void service_include_node(const struct service *service, uint64_t id, struct ser
 struct service_command service_format_exec(const struct service *service, uint64_t id, const char *program);
 /* Returns the command that makes node `id` a voter under compose. */
 struct service_command service_format_addition(const struct service *service, uint64_t id);
-/* Returns "kubectl -n NAMESPACE BEFOREPOD" for the pod of node `id` under Helm. */
-struct service_command service_format_kubectl(const struct service *service, const char *before, uint64_t id);
+/* Returns the command that leaves this many nodes under compose. */
+struct service_command service_format_resize(const struct service *service, uint64_t size);
 /* Returns the command that upgrades the release under Helm. `options` is empty, or begins with a space. */
 struct service_command service_format_upgrade(const struct service *service, const char *options);
 

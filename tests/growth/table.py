@@ -303,7 +303,7 @@ EXEMPT = {
         *(f"Cluster/Member{name}" for name in "Add Remove Promote Update".split())],
     "it has no size, and reads no key": [
         "GET /v1/sessions/{id}", "DELETE /v1/sessions/{id}", "GET /v1/doctor", "GET /v1/trace/{id}", "GET /v1/failover",
-        "GET /v1/tracebacks", "GET /{file}"],
+        "GET /v1/doctor/steps", "GET /v1/tracebacks", "GET /{file}"],
     "tokens.py sends it": ["POST /v1/tokens", "GET /v1/tokens", "DELETE /v1/tokens/{token_id}"],
     "users.py logs in": ["Auth/Authenticate"],
 }

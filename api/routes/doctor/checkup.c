@@ -37,18 +37,6 @@ void checkup_say(char out[CHECKUP_TEXT_SIZE], const char *format, ...) {
     va_end(arguments);
 }
 
-bool checkup_is_under_compose(const struct checkup *checkup) {
-    return checkup->service.manager == SERVICE_COMPOSE;
-}
-
-bool checkup_is_under_helm(const struct checkup *checkup) {
-    return checkup->service.manager == SERVICE_HELM;
-}
-
-bool checkup_has_remote_commands(const struct checkup *checkup) {
-    return checkup_is_under_compose(checkup) || checkup_is_under_helm(checkup);
-}
-
 bool checkup_is_ours(const struct checkup *checkup, const struct checkup_node *node) {
     return node->answered && node->said_id == node->id &&
            (node->cluster_id[0] == '\0' || checkup->cluster_id[0] == '\0' ||
@@ -93,10 +81,6 @@ bool checkup_takes_part(const struct checkup *checkup, const struct checkup_node
            strcmp(node->role, "removed") != 0;
 }
 
-const char *checkup_client_url(const struct checkup_node *node) {
-    return node->client_url[0] != '\0' ? node->client_url : node->url;
-}
-
 const char *checkup_join_url(const struct checkup *checkup, raft_node_id id) {
     const char *url = NULL;
     for (size_t i = 0; i < checkup->count; i++) {
@@ -130,11 +114,11 @@ static bool is_refusing(const struct checkup *checkup, const struct checkup_node
  * share one network, on which a stopped container loses its name, and may lose its address to another node. Under Helm,
  * a pod that does not run has no name either. */
 bool checkup_is_stopped(const struct checkup *checkup, const struct checkup_node *node) {
-    if (checkup_is_under_compose(checkup)) {
+    if (checkup_get_traits(checkup).has_one_network) {
         return node->answered ? node->said_id != node->id : !is_refusing(checkup, node);
     }
     return !node->answered &&
-           (node->failure == PEERS_REFUSED || (node->failure == PEERS_NO_NAME && checkup_is_under_helm(checkup)));
+           (node->failure == PEERS_REFUSED || (node->failure == PEERS_NO_NAME && checkup_get_traits(checkup).owns_dns));
 }
 
 struct checkup_voters checkup_voters(const struct checkup *checkup) {

@@ -4,40 +4,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-static const char *find_advice(const struct checkup_failure *failure, bool has_token_file, bool is_service) {
-    switch (failure->status) {
-    case 401:
-        return has_token_file
-                   ? "give the clients a token that raftctl token list shows; an expired or revoked one is missing there"
-                   : "give the clients the name and the current password of a user";
-    case 403:
-        return has_token_file
-                   ? "give the clients a token with the role or the prefixes that they need; the response names what is missing"
-                   : "give the clients' user a role with the permissions that they need";
-    case 404:
-        return "let the clients keep their leases alive, and grant a new one when it has expired";
-    case 413:
-        return "send smaller requests, or raise the limit that the response names";
-    case 421:
-        return "correct the clients' URL, or allow its host name; the response names the option";
-    case 422:
-        return is_service
-                   ? "fix the handler or the request: the response has the error; to reject on purpose, throw Refused"
-                   : "if the application does not expect these errors, correct its commands; the response has the details";
-    case 429:
-        return "send fewer requests at once, or raise the limit that the nodes have hit";
-    case 499:
-    case 504:
-        return "raise the clients' timeout, or look for a slow disk, a slow network or too much load";
-    case 503:
-        return "correct the other findings first; give the clients the URLs of all nodes";
-    case 507:
-        return "delete data, or raise the quota; if a disk is full, free or add space";
-    default:
-        return "correct the client; the response that it gets has the details";
-    }
-}
-
 /* Returns the rate of this failure on all nodes. */
 static double sum_rate(const struct checkup_clients *const *all, size_t count, const struct checkup_failure *failure) {
     double sum = 0;
@@ -126,12 +92,13 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
     checkup_say(found->evidence, "%.2f of %.2f requests a second fail; it began on node %s", failed, total,
                 longest->label.text);
     const struct checkup_culprit culprit = checkup_find_culprit(checkup, OPERATION_ERRORS, NULL);
-    if (cause->status == 422 && culprit.operation != NULL && culprit.operation->ago_ms <= longest->clients.failing_ms) {
-        checkup_advise_text(found,
-                            "fix %s or its requests: the response has the error, and the log of node %s any traceback",
-                            culprit.operation->title, culprit.node->label.text);
-        return;
+    if (culprit.operation != NULL && culprit.operation->ago_ms <= longest->clients.failing_ms) {
+        checkup_note(found, HAS_CULPRIT, true);
+        checkup_say(found->facts.text, "%s", culprit.operation->title);
+        found->facts.other = culprit.node->id;
     }
-    checkup_advise_text(found, "%s%s", find_advice(cause, checkup->has_token_file, longest->is_service),
-                        cause->status == 401 && checkup->has_audit_log ? "; the audit log has their addresses" : "");
+    found->facts.cause = (unsigned)cause->status;
+    checkup_note(found, HAS_TOKENS, checkup->has_token_file);
+    checkup_note(found, HAS_AUDIT_LOG, checkup->has_audit_log);
+    checkup_note(found, RUNS_SERVICE, longest->is_service);
 }

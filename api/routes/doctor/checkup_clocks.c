@@ -34,8 +34,6 @@ static void look_at_drift(const struct checkup *checkup, const struct checkup_no
                 "by at least %" PRIu64 ".%" PRIu64 " %% compared with node %s"
                 "; lease reads allow %d %% between any two",
                 drift / 10, drift % 10, checkup_label(checkup, checkup->self).text, RAFT_LEASE_DRIFT_PERCENT);
-    checkup_advise_tool(checkup, found, "cat /sys/devices/system/clocksource/clocksource0/current_clocksource", "both");
-    checkup_remark(found, "until it is fixed, do not use consistency=lease");
 }
 
 /* Consensus and expiry do not use the time of day. */
@@ -57,7 +55,6 @@ static void look_at_wall(const struct checkup *checkup, const struct checkup_nod
                 "%" PRIu64 " s %s that of node %s; timers, the time that commands see, certificates and logs depend on it",
                 apart_ms / 1000, clock->wall_ms > clock->got_wall_ms ? "ahead of" : "behind",
                 checkup_label(checkup, checkup->self).text);
-    checkup_advise_tool(checkup, found, "timedatectl set-ntp true", "both");
 }
 
 void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings) {

@@ -1,4 +1,26 @@
-#include "api/routes/doctor/checkup_facts.h"
+#include "api/routes/doctor/checkup.h"
+
+struct checkup_traits checkup_get_traits(const struct checkup *checkup) {
+    static const struct checkup_traits traits[] = {
+        [SERVICE_CONTAINER] = {.drops_names = true},
+        [SERVICE_KUBERNETES] = {.drops_names = true},
+        [SERVICE_COMPOSE] = {.has_one_network = true, .has_no_standby = true},
+        [SERVICE_HELM] = {.drops_names = true, .owns_dns = true, .has_no_standby = true},
+    };
+    return traits[checkup->service.manager];
+}
+
+void checkup_note(struct checkup_finding *found, enum fact fact, bool holds) {
+    found->facts.flags |= holds ? fact : 0;
+}
+
+raft_node_id checkup_find_vacant_id(const struct checkup *checkup) {
+    raft_node_id id = 1;
+    while (checkup_find(checkup, id) != nullptr) {
+        id++;
+    }
+    return id;
+}
 
 const struct checkup_node *checkup_find_subject(const struct checkup *checkup, const struct checkup_finding *found) {
     const struct checkup_node *node = checkup_find(checkup, found->node);
@@ -9,9 +31,9 @@ bool checkup_is_silent_voter(const struct checkup_node *node) {
     return node->voter && !node->answered;
 }
 
-static unsigned find_cluster_facts(const struct checkup *checkup) {
+static uint64_t find_cluster_facts(const struct checkup *checkup) {
     const struct checkup_voters voters = checkup_voters(checkup);
-    unsigned facts = voters.here == 0 ? ALONE : 0;
+    uint64_t facts = voters.here == 0 ? ALONE : 0;
     if (voters.here < voters.majority && voters.elsewhere > 0) {
         return facts | NO_MAJORITY | VOTERS_ELSEWHERE;
     }
@@ -25,25 +47,15 @@ static unsigned find_cluster_facts(const struct checkup *checkup) {
     return facts | NO_MAJORITY | (is_lost ? MAJORITY_LOST : 0);
 }
 
-raft_node_id checkup_find_caller(const struct checkup *checkup, const struct checkup_node *node, enum checkup_reach reach) {
-    for (size_t from = 0; from < checkup->count; from++) {
-        if (checkup->reach[from][node - checkup->nodes] == reach) {
-            return checkup->nodes[from].id;
-        }
-    }
-    return 0;
-}
-
-static unsigned find_node_facts(const struct checkup *checkup, const struct checkup_node *node) {
+static uint64_t find_node_facts(const struct checkup *checkup, const struct checkup_node *node) {
     const bool is_elsewhere = checkup_is_elsewhere(checkup, node);
     return (node->id == checkup->self ? SELF : 0) | (node->answered && node->cluster_id[0] == '\0' ? EMPTY : 0) |
            (is_elsewhere ? ELSEWHERE : 0) | (checkup_is_heard(checkup, node->id) ? IN_CONTACT : 0) |
            (checkup_may_be_lost(checkup, node->id) ? LONG_SILENT : 0) |
            (is_elsewhere && node->reported_leader != 0 ? LEADS_ELSEWHERE : 0) |
-           (checkup->leader != 0 && checkup_is_replaceable(checkup, node) ? REPLACEABLE : 0) |
-           (checkup_find_caller(checkup, node, CHECKUP_TOKEN_REFUSED) != 0 ? TOKEN_REJECTED : 0);
+           (checkup->leader != 0 && checkup_is_replaceable(checkup, node) ? REPLACEABLE : 0);
 }
 
-unsigned checkup_find_facts(const struct checkup *checkup, const struct checkup_node *node) {
+uint64_t checkup_find_facts(const struct checkup *checkup, const struct checkup_node *node) {
     return find_cluster_facts(checkup) | find_node_facts(checkup, node);
 }

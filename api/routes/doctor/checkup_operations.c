@@ -23,7 +23,7 @@ struct checkup_culprit checkup_find_culprit(const struct checkup *checkup, enum 
         for (size_t i = 0; has_status(checkup, node) && i < CHECKUP_OPERATIONS_MAX; i++) {
             const struct checkup_operation *operation = &node->operations[kind][i];
             if (operation->count > (culprit.operation != NULL ? culprit.operation->count : 0) &&
-                (only == NULL || is_same_operation(operation, only))) {
+                (only == NULL || (is_same_operation(operation, only) && !operation->is_invalid))) {
                 culprit = (struct checkup_culprit){node, operation};
             }
         }
@@ -31,37 +31,22 @@ struct checkup_culprit checkup_find_culprit(const struct checkup *checkup, enum 
     return culprit;
 }
 
-static void report_incidents(const struct checkup *checkup, struct checkup_culprit culprit,
-                             enum operation_incident_kind kind, struct checkup_findings *findings) {
+static void report_incidents(struct checkup_culprit culprit, enum operation_incident_kind kind,
+                             struct checkup_findings *findings) {
     static const struct {
         const struct finding_kind *finding;
         const char *problem;
-        const char *remark; /* It follows the command that shows the log; NULL if the log has nothing. */
-        const char *advice; /* The advice if the log has nothing. */
     } forms[] = {
-        [OPERATION_ERRORS] = {&finding_operation_fails, "fails",
-                              .remark = "the log has the traceback; to reject a request on purpose, throw Refused"},
-        [OPERATION_DELAYS] = {&finding_operation_slow, "keeps other requests waiting",
-                              .advice =
-                                  "let the handler do less in one call: read in pages, or split the work into commands"},
-        [OPERATION_TIMER_REFUSALS] =
-            {&finding_timer_refused, "has ended a timer with a refusal",
-             .remark = "the log names a timer; a refusal also undoes `schedule`, so catch it if the timer must recur"},
-        [OPERATION_WATCH_DELAYS] = {&finding_watches_slow, "keeps other watches waiting",
-                                    .advice =
-                                        "let clients watch one shared query, or let each query read only its own keys"},
+        [OPERATION_ERRORS] = {&finding_operation_fails, "fails"},
+        [OPERATION_DELAYS] = {&finding_operation_slow, "keeps other requests waiting"},
+        [OPERATION_TIMER_REFUSALS] = {&finding_timer_refused, "has ended a timer with a refusal"},
+        [OPERATION_WATCH_DELAYS] = {&finding_watches_slow, "keeps other watches waiting"},
     };
     const struct checkup_operation *operation = culprit.operation;
     struct checkup_finding *found = checkup_add(findings, forms[kind].finding, culprit.node->id);
     checkup_say(found->problem, "on node %s, %s %s", culprit.node->label.text, operation->title, forms[kind].problem);
     checkup_say(found->evidence, "%" PRIu64 " since the node started; the last, %" PRIu64 " s ago: %s", operation->count,
                 operation->ago_ms / 1000, operation->message);
-    if (forms[kind].remark != NULL) {
-        checkup_advise(found, checkup_command(checkup, found, SERVICE_LOG));
-        checkup_remark(found, "%s", forms[kind].remark);
-    } else {
-        checkup_advise_text(found, "%s", forms[kind].advice);
-    }
 }
 
 /* Reports each operation once, for the node that has counted the most. */
@@ -72,7 +57,7 @@ static void check_operations(const struct checkup *checkup, const struct checkup
             const struct checkup_operation *operation = &node->operations[kind][i];
             const struct checkup_culprit culprit = checkup_find_culprit(checkup, kind, operation);
             if (culprit.operation == operation) {
-                report_incidents(checkup, culprit, kind, findings);
+                report_incidents(culprit, kind, findings);
             }
         }
     }
@@ -97,7 +82,6 @@ static void check_sources(const struct checkup *checkup, struct checkup_findings
         struct checkup_finding *found = checkup_add(findings, &finding_mixed_sources, 0);
         checkup_say(found->problem, "the service's processes run different code, so results may depend on the node");
         checkup_say(found->evidence, "%s", list);
-        checkup_advise_text(found, "finish the deploy: give each node the same files, and restart those with older code");
     }
 }
 

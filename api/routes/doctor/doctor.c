@@ -1,7 +1,7 @@
 #include "api/routes/doctor/doctor.h"
 
 #include "api/http/answer.h"
-#include "api/routes/doctor/checkup.h"
+#include "api/routes/doctor/advice.h"
 #include "api/http/http.h"
 #include "api/http/user_access.h"
 #include "api/routes/doctor/largest_folders.h"
@@ -40,7 +40,6 @@ void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_f
         checkup_nodes(checkup, out_findings);
         checkup_machine(checkup, out_findings);
         checkup_operations(checkup, out_findings);
-        checkup_unstarted(checkup, out_findings);
         checkup_drift(checkup, out_findings);
         checkup_clocks(checkup, out_findings);
         checkup_clients(checkup, out_findings);
@@ -49,9 +48,7 @@ void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_f
     }
     worst_first(out_findings);
     for (size_t i = 0; i < out_findings->count; i++) {
-        checkup_advise_for_helm(checkup, &out_findings->list[i]);
-        checkup_advise_for_bundle(checkup, &out_findings->list[i]);
-        checkup_finish_advice(checkup, &out_findings->list[i]);
+        advice_write(checkup, &out_findings->list[i]);
     }
 }
 
@@ -61,22 +58,32 @@ enum { REACH_TIMEOUT_MS = 2 * API_NODE_REQUEST_TIMEOUT_MS }; /* The member first
 #define REACH  "/raft/v1/reach"
 #define EVENTS "/raft/v1/events"
 
-/* One request to the doctor. */
-struct visit {
-    struct request *request;
+/* Both rounds of requests to the members. API_DOCTORS_MAX of them run at a time. Further requests to the doctor share the
+ * next one, so that no response has facts from before its request. */
+struct doctor_survey {
+    struct api *api;
+    struct visit *visits; /* The requests that wait for it. It ends with the last of them. */
     uint64_t begun_ms;
     size_t time;               /* The round: 0 or 1. */
     struct node_requests *ask; /* Owned; the requests of that round. */
     struct checkup checkup;
+};
+
+/* One request to the doctor. */
+struct visit {
+    struct request *request;
+    struct doctor_survey *survey; /* NULL once the rounds are over. */
+    struct visit *next;           /* In that survey. */
+    raft_node_id self;
+    raft_node_id leader;
+    uint64_t term;
     struct checkup_findings *findings; /* Owned; NULL until the rounds are over. */
     uint64_t search_end_ms;            /* The time at which it stops searching for the largest folders. */
 };
 
 /* -- The response -- */
 
-static void write_steps(const struct checkup_finding *finding, struct json_writer *writer) {
-    json_write_optional_text(writer, "summary", finding->summary);
-    json_write_optional_bool(writer, "evident", finding->is_evident);
+void doctor_write_steps(const struct checkup_finding *finding, struct json_writer *writer) {
     json_write_member_array_begin(writer, "steps");
     for (const struct checkup_step *step = finding->steps; step < finding->steps + finding->step_count; step++) {
         json_write_object_begin(writer);
@@ -105,14 +112,14 @@ static void write_finding(const struct checkup_finding *finding, bool wants_step
     json_write_member_text(writer, "evidence", finding->evidence);
     json_write_member_text(writer, "command", finding->command);
     if (wants_steps) {
-        write_steps(finding, writer);
+        json_write_optional_text(writer, "summary", finding->summary);
+        json_write_optional_bool(writer, "evident", finding->is_evident);
+        doctor_write_steps(finding, writer);
     }
     json_write_object_end(writer);
 }
 
 static void finish(struct visit *visit) {
-    visit->request->api->doctors--;
-    node_requests_destroy(visit->ask);
     free(visit->findings);
     free(visit);
 }
@@ -121,9 +128,9 @@ static void tell(struct visit *visit) {
     const struct checkup_findings *findings = visit->findings;
     struct json_writer writer = {0};
     json_write_object_begin(&writer);
-    json_write_member_uint64(&writer, "node", visit->checkup.self);
-    json_write_member_uint64(&writer, "leader", visit->checkup.leader);
-    json_write_member_uint64(&writer, "term", visit->checkup.term);
+    json_write_member_uint64(&writer, "node", visit->self);
+    json_write_member_uint64(&writer, "leader", visit->leader);
+    json_write_member_uint64(&writer, "term", visit->term);
     members_write_names(node_members(visit->request->api->node), &writer);
     json_write_member_bool(&writer, "healthy", !checkup_is_bad(findings));
     json_write_member_array_begin(&writer, "findings");
@@ -151,18 +158,17 @@ static struct checkup_finding *find_quota_finding(struct checkup_findings *findi
     return nullptr;
 }
 
-/* Returns true if the client is still an admin, or if the node needs no credentials. */
-static bool may_see_folders(const struct request *request) {
+bool doctor_is_admin(const struct request *request) {
     if (request->api->options.tokens == nullptr && !user_access_is_on(request->api)) {
         return true;
     }
     return request->who.role == TOKENS_ADMIN && request->who.lapse == PROBLEM_NONE;
 }
 
-/* The names are users' text. So they go only into the evidence, and only after the advice has rewritten that. */
+/* The names are users' text. So they go only into the evidence. */
 static void respond_with_folders(struct visit *visit) {
     char *evidence = find_quota_finding(visit->findings)->evidence;
-    if (may_see_folders(visit->request)) {
+    if (doctor_is_admin(visit->request)) {
         largest_folders_append(visit->request->api->largest_folders, evidence, CHECKUP_TEXT_SIZE - strlen(DU_HINT));
     }
     text_append(evidence, CHECKUP_TEXT_SIZE, "%s", DU_HINT);
@@ -200,22 +206,27 @@ static void continue_search(struct visit *visit) {
 }
 
 /* Judges the checkup, and responds. Near the quota, it first searches for the largest folders. */
-static void conclude_visit(struct visit *visit) {
+static void conclude_visit(struct visit *visit, struct checkup *checkup) {
     struct api *api = visit->request->api;
+    visit->survey = nullptr;
+    visit->self = checkup->self;
+    visit->leader = checkup->leader;
+    visit->term = checkup->term;
+    doctor_take_caller(checkup, visit->request);
     visit->findings = memory_alloc(sizeof *visit->findings);
-    checkup_judge(&visit->checkup, visit->findings);
+    checkup_judge(checkup, visit->findings);
     if (api->options.key_source == nullptr || find_quota_finding(visit->findings) == nullptr) {
         tell(visit);
         return;
     }
-    if (!may_see_folders(visit->request)) {
+    if (!doctor_is_admin(visit->request)) {
         respond_with_folders(visit);
         return;
     }
     if (api->largest_folders == nullptr) {
         api->largest_folders = memory_zalloc(sizeof *api->largest_folders);
     }
-    const struct checkup_node *self = checkup_find(&visit->checkup, visit->checkup.self);
+    const struct checkup_node *self = checkup_find(checkup, checkup->self);
     largest_folders_refresh(api->largest_folders, api->now_ms, self->state_bytes);
     visit->search_end_ms = api->now_ms + SEARCH_MS;
     continue_search(visit);
@@ -223,22 +234,35 @@ static void conclude_visit(struct visit *visit) {
 
 /* -- Requests to the members -- */
 
-static void start_round(struct visit *visit);
+static void start_round(struct doctor_survey *survey);
+static void end_survey(struct doctor_survey *survey);
 
+/* Each waiting request has the timer, because any of them may leave. */
 static void again(struct request *request) {
-    struct visit *visit = request->state;
-    http_set_no_due(request);
-    visit->time = 1;
-    start_round(visit);
+    struct doctor_survey *survey = ((struct visit *)request->state)->survey;
+    for (struct visit *visit = survey->visits; visit != nullptr; visit = visit->next) {
+        http_set_no_due(visit->request);
+    }
+    survey->time = 1;
+    start_round(survey);
 }
 
-static void take_status(struct visit *visit, const struct node_request *one, const cJSON *value) {
-    struct checkup *checkup = &visit->checkup;
+static void conclude_survey(struct doctor_survey *survey) {
+    while (survey->visits != nullptr) {
+        struct visit *visit = survey->visits;
+        survey->visits = visit->next;
+        conclude_visit(visit, &survey->checkup);
+    }
+    end_survey(survey);
+}
+
+static void take_status(struct doctor_survey *survey, const struct node_request *one, const cJSON *value) {
+    struct checkup *checkup = &survey->checkup;
     size_t place = (size_t)(checkup_find(checkup, one->id) - checkup->nodes);
     size_t self = (size_t)(checkup_find(checkup, checkup->self) - checkup->nodes);
     struct checkup_node *node = &checkup->nodes[place];
     const struct checkup_clock clock = {.sent_us = one->sent_us, .got_us = one->got_us, .got_wall_ms = one->got_wall_ms};
-    bool answered = checkup_take_status(checkup, place, visit->time, value, &clock);
+    bool answered = checkup_take_status(checkup, place, survey->time, value, &clock);
     node->failure = one->why.failure;
     if (!answered && one->status != 0) {
         snprintf(node->why, sizeof node->why, "answers %u without a status", one->status);
@@ -255,8 +279,8 @@ static void take_status(struct visit *visit, const struct node_request *one, con
         snprintf(checkup->reach_why[self][place], sizeof checkup->reach_why[self][place], "%s", one->connect_why.text);
     }
     struct checkup_node *caller = &checkup->nodes[self];
-    if (visit->time == 1 && answered && caller->lookup_of == 0 &&
-        peers_format_lookup_problem(visit->request->api->peers, one->url, caller->lookup_problem)) {
+    if (survey->time == 1 && answered && caller->lookup_of == 0 &&
+        peers_format_lookup_problem(survey->api->peers, one->url, caller->lookup_problem)) {
         caller->lookup_of = one->id;
     }
 }
@@ -267,8 +291,8 @@ static void take_settings(struct checkup *checkup, const struct node_request *on
     }
 }
 
-static void take(struct visit *visit, const struct node_request *one) {
-    struct checkup *checkup = &visit->checkup;
+static void take(struct doctor_survey *survey, const struct node_request *one) {
+    struct checkup *checkup = &survey->checkup;
     cJSON *value = one->body != NULL ? response_json_parse(one->body, one->size) : NULL;
     if (strcmp(one->path, REACH) == 0) {
         checkup_take_reach(checkup, (size_t)(checkup_find(checkup, one->id) - checkup->nodes), value);
@@ -277,39 +301,33 @@ static void take(struct visit *visit, const struct node_request *one) {
     } else if (strcmp(one->path, SETTINGS_PATH) == 0) {
         take_settings(checkup, one);
     } else {
-        take_status(visit, one, value);
+        take_status(survey, one, value);
     }
     cJSON_Delete(value);
 }
 
 static void on_round_done(void *context) {
-    struct visit *visit = context;
-    uint64_t now_ms = visit->request->api->now_ms;
-    uint64_t next_ms = visit->begun_ms + CHECKUP_APART_MS;
-    for (size_t i = 0; i < visit->ask->count; i++) {
-        take(visit, &visit->ask->list[i]);
+    struct doctor_survey *survey = context;
+    uint64_t now_ms = survey->api->now_ms;
+    uint64_t next_ms = survey->begun_ms + CHECKUP_APART_MS;
+    for (size_t i = 0; i < survey->ask->count; i++) {
+        take(survey, &survey->ask->list[i]);
     }
-    node_requests_destroy(visit->ask);
-    visit->ask = NULL;
-    if (visit->time == 1) {
-        conclude_visit(visit);
-    } else {
+    node_requests_destroy(survey->ask);
+    survey->ask = NULL;
+    if (survey->time == 1) {
+        conclude_survey(survey);
+        return;
+    }
+    for (struct visit *visit = survey->visits; visit != nullptr; visit = visit->next) {
         request_wait_due(visit->request, again);
         http_set_due(visit->request, next_ms > now_ms ? next_ms - now_ms : 0);
     }
 }
 
-static void undo(struct request *request) {
-    const struct visit *visit = request->state;
-    if (visit->findings != NULL) {
-        api_cancel_submission(request);
-    }
-    finish(request->state);
-}
-
 /* Records this node's status. It goes through JSON, so that the same code reads it as for the other nodes. */
-static void take_own_status(struct visit *visit, size_t place) {
-    const struct api *api = visit->request->api;
+static void take_own_status(struct doctor_survey *survey, size_t place) {
+    const struct api *api = survey->api;
     struct node_status *status = api_read_status(api);
     struct json_writer writer = {0};
     struct checkup_clock clock = {.sent_us = now_us(CLOCK_BOOTTIME)};
@@ -318,47 +336,47 @@ static void take_own_status(struct visit *visit, size_t place) {
     cJSON *value = response_json_parse(writer.data, writer.size);
     clock.got_us = now_us(CLOCK_BOOTTIME);
     clock.got_wall_ms = now_us(CLOCK_REALTIME) / 1000;
-    (void)checkup_take_status(&visit->checkup, place, visit->time, value, &clock);
+    (void)checkup_take_status(&survey->checkup, place, survey->time, value, &clock);
     cJSON_Delete(value);
     json_writer_discard(&writer);
 }
 
-static void request_settings(struct visit *visit) {
-    struct checkup *checkup = &visit->checkup;
+static void request_settings(struct doctor_survey *survey) {
+    struct checkup *checkup = &survey->checkup;
     for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
         if (!node->member) {
             continue;
         }
         if (node->id == checkup->self) {
-            settings_read(visit->request->api, drift_add_member(&checkup->survey, node->id, node->voter));
+            settings_read(survey->api, drift_add_member(&checkup->survey, node->id, node->voter));
         } else {
-            node_requests_add(visit->ask, node->id, node->url, SETTINGS_PATH, API_NODE_REQUEST_TIMEOUT_MS);
+            node_requests_add(survey->ask, node->id, node->url, SETTINGS_PATH, API_NODE_REQUEST_TIMEOUT_MS);
         }
     }
 }
 
-static void start_round(struct visit *visit) {
-    visit->ask = node_requests_create(visit->request->api, 3 * CHECKUP_NODES_MAX, on_round_done, visit);
-    for (size_t i = 0; i < visit->checkup.count; i++) {
-        struct checkup_node *node = &visit->checkup.nodes[i];
+static void start_round(struct doctor_survey *survey) {
+    survey->ask = node_requests_create(survey->api, 3 * CHECKUP_NODES_MAX, on_round_done, survey);
+    for (size_t i = 0; i < survey->checkup.count; i++) {
+        struct checkup_node *node = &survey->checkup.nodes[i];
         node->answered = false;
-        if (node->id == visit->checkup.self) {
-            take_own_status(visit, i);
+        if (node->id == survey->checkup.self) {
+            take_own_status(survey, i);
             continue;
         }
-        node_requests_add(visit->ask, node->id, node->url, STATUS, API_NODE_REQUEST_TIMEOUT_MS);
-        if (visit->time == 0 && !node->awaited) {
-            node_requests_add(visit->ask, node->id, node->url, REACH, REACH_TIMEOUT_MS);
+        node_requests_add(survey->ask, node->id, node->url, STATUS, API_NODE_REQUEST_TIMEOUT_MS);
+        if (survey->time == 0 && !node->awaited) {
+            node_requests_add(survey->ask, node->id, node->url, REACH, REACH_TIMEOUT_MS);
         }
-        if (visit->time == 1 && visit->checkup.leader_changes > CHECKUP_LEADER_CHANGES) {
-            node_requests_add(visit->ask, node->id, node->url, EVENTS, API_NODE_REQUEST_TIMEOUT_MS);
+        if (survey->time == 1 && survey->checkup.leader_changes > CHECKUP_LEADER_CHANGES) {
+            node_requests_add(survey->ask, node->id, node->url, EVENTS, API_NODE_REQUEST_TIMEOUT_MS);
         }
     }
-    if (visit->time == 1 && visit->checkup.has_token_file) {
-        request_settings(visit);
+    if (survey->time == 1 && survey->checkup.has_token_file) {
+        request_settings(survey);
     }
-    if (visit->time == 1) {
-        node_requests_check_ports(visit->ask, STATUS);
+    if (survey->time == 1) {
+        node_requests_check_ports(survey->ask, STATUS);
     }
 }
 
@@ -379,8 +397,22 @@ static const char *find_client_url(const struct request *request, const struct m
     return request_member_url(request, member->url, client_urls_choose(url, member, listed));
 }
 
-static void list(struct checkup *checkup, const struct request *request, const struct node_status *status) {
+void doctor_take_caller(struct checkup *checkup, const struct request *request) {
     const struct api *api = request->api;
+    checkup->has_caller_token = request->who.has_token;
+    snprintf(checkup->client_url, sizeof checkup->client_url, "%s",
+             request_member_url(request, api->options.advertise_url, api->options.client_url));
+    for (struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
+        const struct members_member *member = members_find(node_members(api->node), node->id);
+        char listed[MEMBERS_URL_SIZE];
+        snprintf(node->client_url, sizeof node->client_url, "%s",
+                 node->id == checkup->self ? checkup->client_url
+                 : member != nullptr       ? find_client_url(request, member, listed)
+                                           : "");
+    }
+}
+
+void doctor_list_nodes(struct checkup *checkup, const struct api *api, const struct node_status *status) {
     checkup->self = status->id;
     checkup->service = service_detect();
     checkup->service.needs_token = api->options.tokens != NULL;
@@ -393,8 +425,6 @@ static void list(struct checkup *checkup, const struct request *request, const s
     checkup->leader = status->raft.leader;
     checkup->term = status->raft.hard_state.term;
     checkup->now_s = now_us(CLOCK_REALTIME) / 1000000;
-    snprintf(checkup->client_url, sizeof checkup->client_url, "%s",
-             request_member_url(request, api->options.advertise_url, api->options.client_url));
     snprintf(checkup->cluster_id, sizeof checkup->cluster_id, "%s", status->cluster_id);
     for (size_t i = 0; i < status->members.count; i++) {
         const struct members_member *member = &status->members.list[i];
@@ -406,9 +436,6 @@ static void list(struct checkup *checkup, const struct request *request, const s
             continue;
         }
         struct checkup_node *node = include(checkup, api, member->id, self ? api->options.advertise_url : member->url);
-        char listed[MEMBERS_URL_SIZE];
-        snprintf(node->client_url, sizeof node->client_url, "%s",
-                 self ? checkup->client_url : find_client_url(request, member, listed));
         const char *advertised = node_announced_url(api->node, member->id);
         if (advertised != NULL && strcmp(advertised, member->url) != 0) {
             snprintf(node->new_url, sizeof node->new_url, "%s", advertised);
@@ -439,26 +466,69 @@ static void take_events(struct checkup *checkup, const struct api *api) {
     free(events);
 }
 
+/* -- Surveys -- */
+
+static void begin_survey(struct doctor_survey *survey) {
+    struct api *api = survey->api;
+    struct node_status *status = api_read_status(api);
+    api->doctors++;
+    doctor_list_nodes(&survey->checkup, api, status);
+    take_events(&survey->checkup, api);
+    free(status);
+    survey->begun_ms = api->now_ms;
+    start_round(survey);
+    if (survey->ask->pending == 0) {
+        conclude_survey(survey);
+    }
+}
+
+static void end_survey(struct doctor_survey *survey) {
+    struct api *api = survey->api;
+    struct doctor_survey *next = api->next_survey;
+    api->next_survey = nullptr;
+    if (survey != next) {
+        api->doctors--;
+        node_requests_destroy(survey->ask);
+    }
+    if (survey != next && next != nullptr) {
+        begin_survey(next);
+    }
+    free(survey);
+}
+
+static void leave_survey(struct visit *visit) {
+    struct doctor_survey *survey = visit->survey;
+    struct visit **link = &survey->visits;
+    while (*link != visit) {
+        link = &(*link)->next;
+    }
+    *link = visit->next;
+    if (survey->visits == nullptr) {
+        end_survey(survey);
+    }
+}
+
+static void undo(struct request *request) {
+    struct visit *visit = request->state;
+    if (visit->survey != nullptr) {
+        leave_survey(visit);
+    } else {
+        api_cancel_submission(request);
+    }
+    finish(visit);
+}
+
 void doctor_handle(struct request *request) {
     struct api *api = request->api;
-    if (api->doctors == API_DOCTORS_MAX) {
-        api_record_limit(api, LIMIT_REPORTS);
-        answer_reject(request, PROBLEM_OVERLOADED,
-                      "%d other clients are already requesting a diagnosis from this node; try again soon",
-                      API_DOCTORS_MAX);
-        return;
-    }
-    api->doctors++;
-    struct visit *visit = memory_zalloc(sizeof *visit);
-    struct node_status *status = api_read_status(api);
-    list(&visit->checkup, request, status);
-    take_events(&visit->checkup, api);
-    free(status);
-    visit->request = request;
-    visit->begun_ms = api->now_ms;
-    start_round(visit);
+    struct doctor_survey *survey = api->next_survey != nullptr ? api->next_survey : memory_zalloc(sizeof *survey);
+    struct visit *visit = memory_alloc(sizeof *visit);
+    *visit = (struct visit){.request = request, .survey = survey, .next = survey->visits};
+    survey->api = api;
+    survey->visits = visit;
     request_wait(request, undo, visit);
-    if (visit->ask->pending == 0) {
-        conclude_visit(visit);
+    if (api->doctors < API_DOCTORS_MAX) {
+        begin_survey(survey);
+    } else {
+        api->next_survey = survey;
     }
 }

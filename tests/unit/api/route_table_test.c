@@ -108,16 +108,38 @@ START_TEST(each_routes_parameters_are_described_and_no_others) {
     static const struct {
         const char *name;
         unsigned bit;
-    } names[] = {
-        {"timeout", PARAMETER_TIMEOUT},     {"forward", PARAMETER_FORWARD},   {"consistency", PARAMETER_CONSISTENCY},
-        {"min_index", PARAMETER_MIN_INDEX}, {"q", PARAMETER_QUERY},           {"from", PARAMETER_FROM},
-        {"limit", PARAMETER_LIMIT},         {"session", PARAMETER_SESSION},   {"seq", PARAMETER_SESSION},
-        {"wait", PARAMETER_WAIT},           {"trace", PARAMETER_TRACE},       {"steps", PARAMETER_STEPS},
-        {"pretty", PARAMETER_PRETTY},       {"prefix", PARAMETER_KEYS},       {"all", PARAMETER_KEYS},
-        {"after", PARAMETER_KEYS},          {"after_base64", PARAMETER_KEYS}, {"watch", PARAMETER_KEYS},
-        {"meta", PARAMETER_KEYS},           {"ttl", PARAMETER_KEYS},          {"whole", PARAMETER_KEYS},
-        {"first", PARAMETER_KEYS},          {"history", PARAMETER_KEYS},      {"keys", PARAMETER_KEYS},
-        {"usage", PARAMETER_KEYS},          {"cursor", PARAMETER_KEYS}};
+    } names[] = {{"timeout", PARAMETER_TIMEOUT},
+                 {"forward", PARAMETER_FORWARD},
+                 {"consistency", PARAMETER_CONSISTENCY},
+                 {"min_index", PARAMETER_MIN_INDEX},
+                 {"q", PARAMETER_QUERY},
+                 {"from", PARAMETER_FROM},
+                 {"limit", PARAMETER_LIMIT},
+                 {"session", PARAMETER_SESSION},
+                 {"seq", PARAMETER_SESSION},
+                 {"wait", PARAMETER_WAIT},
+                 {"trace", PARAMETER_TRACE},
+                 {"steps", PARAMETER_STEPS},
+                 {"pretty", PARAMETER_PRETTY},
+                 {"prefix", PARAMETER_KEYS},
+                 {"all", PARAMETER_KEYS},
+                 {"after", PARAMETER_KEYS},
+                 {"after_base64", PARAMETER_KEYS},
+                 {"watch", PARAMETER_KEYS},
+                 {"meta", PARAMETER_KEYS},
+                 {"ttl", PARAMETER_KEYS},
+                 {"whole", PARAMETER_KEYS},
+                 {"first", PARAMETER_KEYS},
+                 {"history", PARAMETER_KEYS},
+                 {"keys", PARAMETER_KEYS},
+                 {"usage", PARAMETER_KEYS},
+                 {"cursor", PARAMETER_KEYS},
+                 {"for", PARAMETER_TASK},
+                 {"id", PARAMETER_TASK},
+                 {"url", PARAMETER_TASK},
+                 {"role", PARAMETER_TASK},
+                 {"name", PARAMETER_TASK},
+                 {"port", PARAMETER_TASK}};
     cJSON *root = description();
     for (size_t i = 0; i < route_count; i++) {
         unsigned described = 0;

@@ -28,18 +28,6 @@ START_TEST(local_command_names_the_machine_to_run_it_on) {
 }
 END_TEST
 
-START_TEST(flags_stay_flags_beside_etcds_options) {
-    char text[CHECKUP_TEXT_SIZE] = "start it with --replace";
-    checkup->service.manager = SERVICE_COMPOSE;
-    checkup->has_etcd_options = true;
-    checkup_name_variables(checkup, text, sizeof text);
-    ck_assert_str_eq(text, "start it with --replace");
-    checkup->has_etcd_options = false;
-    checkup_name_variables(checkup, text, sizeof text);
-    ck_assert_str_eq(text, "start it with RAFTD_REPLACE=true");
-}
-END_TEST
-
 START_TEST(stopped_voters_are_no_choice_if_the_majority_needs_all) {
     nobody_leads(0);
     empty_disk(3);
@@ -453,7 +441,6 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, given_a_healthy_cluster, end);
     tcase_add_test(tcase, local_command_names_the_machine_to_run_it_on);
-    tcase_add_test(tcase, flags_stay_flags_beside_etcds_options);
     tcase_add_test(tcase, stopped_voters_are_no_choice_if_the_majority_needs_all);
     tcase_add_test(tcase, stopped_learner_is_not_started_for_a_majority);
     tcase_add_test(tcase, stopped_voter_is_asked_for_its_leader_rather_than_one_that_waits);

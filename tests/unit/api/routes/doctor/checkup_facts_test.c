@@ -4,7 +4,7 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/api/routes/doctor/checkup_fixture.h"
 
-static unsigned find_facts(raft_node_id id) {
+static uint64_t find_facts(raft_node_id id) {
     return checkup_find_facts(checkup, checkup_find(checkup, id));
 }
 

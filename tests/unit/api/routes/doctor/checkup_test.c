@@ -74,7 +74,7 @@ static void assert_is_safe_to_paste(const struct checkup_finding *finding) {
         if (command[0] == '\0' || (step == finding->steps && step->words[0] == '\0')) {
             continue;
         }
-        char guarded[CHECKUP_COMMAND_SIZE + CHECKUP_TEXT_SIZE];
+        char guarded[sizeof *step];
         snprintf(guarded, sizeof guarded, "%s: %s", step->words, command);
         ck_assert_msg(step->words[0] != '\0', "a further command has no words: %s", finding->command);
         says(step == finding->steps ? finding->command : strstr(finding->command, "   # "), guarded);
@@ -1227,12 +1227,6 @@ START_TEST(flags_are_named_as_beside_etcds_options) {
     checkup->has_etcd_options = true;
     checkup->nodes[1].files_deleted = true;
     says(found("files_deleted", CHECKUP_PROBLEM, 2)->command, "an empty data directory and RAFTD_REPLACE=true");
-    take_status(1, 1,
-                "{\"id\":2,\"role\":\"waiting\",\"waiting_for\":[{\"id\":3,\"why\":\"start this node with --replace, or\"},"
-                "{\"id\":1,\"why\":\"a different --cluster list than\"}]}",
-                &(struct checkup_clock){0}, true);
-    ck_assert_str_eq(checkup->nodes[1].waits_for,
-                     "node 3: start this node with RAFTD_REPLACE=true, or; node 1: a different --initial-cluster than");
     end();
 }
 END_TEST

@@ -1,6 +1,6 @@
 /* Follows each trouble from a node's samples, through its status, to the doctor's finding. */
 #include "api/metrics/process.h"
-#include "api/routes/doctor/checkup.h"
+#include "api/routes/doctor/advice.h"
 #include "server/replies/response_json.h"
 
 #include "tests/support/check_main.h"
@@ -13,7 +13,8 @@ static struct node_status status = {.disk = {.free_bytes = UINT64_C(10) << 30}};
 static struct troubles_sample sample = {.status = &status, .why_not_ready = "", .backup_error = ""};
 static uint64_t filled_bytes_per_second;
 static uint64_t logged_bytes_per_second;
-static struct checkup checkup = {.service = {.manager = SERVICE_SYSTEMD}, .count = 1, .nodes = {{.id = 1, .member = true}}};
+static struct checkup checkup = {
+    .service = {.manager = SERVICE_SYSTEMD}, .self = 1, .count = 1, .nodes = {{.id = 1, .member = true}}};
 static struct checkup_findings findings;
 
 /* Lets time pass, and runs the doctor. Returns the number of findings. */
@@ -35,6 +36,9 @@ static size_t run_minutes(unsigned minutes) {
     json_writer_discard(&writer);
     findings.count = 0;
     checkup_troubles(&checkup, &findings);
+    for (size_t i = 0; i < findings.count; i++) {
+        advice_write(&checkup, &findings.list[i]);
+    }
     return findings.count;
 }
 

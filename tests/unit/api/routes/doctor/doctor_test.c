@@ -293,27 +293,58 @@ START_TEST(a_client_that_hangs_up_leaves_nothing_behind) {
 }
 END_TEST
 
-START_TEST(so_many_at_once_and_no_more_are_seen) {
+static bool is_checkup_queued(void *context) {
+    return ((struct harness *)context)->api->next_survey != nullptr;
+}
+
+static void send_doctor_requests(struct harness *harness, int *clients, int count) {
+    for (int i = 0; i < count; i++) {
+        clients[i] = client_open(harness);
+        client_send_text(harness, clients[i], "GET /v1/doctor HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    }
+}
+
+/* Lets time pass until all checkups are over. */
+static bool are_checkups_over(void *context) {
+    struct harness *harness = context;
+    ck_assert_uint_le(harness->api->doctors, API_DOCTORS_MAX);
+    harness->now_ms += 20;
+    return harness->api->doctors == 0;
+}
+
+START_TEST(further_requests_share_the_next_checkup) {
     struct two_nodes pair = begin();
-    int clients[API_DOCTORS_MAX];
-    for (int round = 0; round < 2; round++) { /* Those that hang up make room, too. */
-        for (int i = 0; i < API_DOCTORS_MAX; i++) {
-            clients[i] = client_open(pair.first);
-            client_send_text(pair.first, clients[i], "GET /v1/doctor HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    int clients[3 * API_DOCTORS_MAX];
+    send_doctor_requests(pair.first, clients, API_DOCTORS_MAX);
+    harness_until(pair.first, all_are_in, pair.first);
+    send_doctor_requests(pair.first, clients + API_DOCTORS_MAX, 2 * API_DOCTORS_MAX);
+    harness_until(pair.first, is_checkup_queued, pair.first);
+    harness_hang_up(pair.first, clients[API_DOCTORS_MAX]); /* The others do not depend on the first that waits. */
+    harness_until(pair.first, are_checkups_over, pair.first);
+    for (int i = 0; i < 3 * API_DOCTORS_MAX; i++) {
+        if (i != API_DOCTORS_MAX) {
+            struct reply reply = client_read(pair.first, clients[i]);
+            ck_assert_uint_eq(reply.status, 200);
+            ck_assert(has(&reply, "\"findings\":["));
+            reply_free(&reply);
+            close(clients[i]);
         }
-        harness_until(pair.first, all_are_in, pair.first);
-        struct reply reply = get(pair.first, "/v1/doctor");
-        ck_assert(reply_has(&reply, "Retry-After", "1"));
-        check_problem(&reply, 429, "overloaded", NULL);
-        for (int i = 0; i < API_DOCTORS_MAX; i++) {
-            harness_hang_up(pair.first, clients[i]);
+    }
+    end(&pair);
+}
+END_TEST
+
+START_TEST(clients_that_hang_up_end_their_checkups) {
+    struct two_nodes pair = begin();
+    int clients[API_DOCTORS_MAX + 2];
+    for (int round = 0; round < 2; round++) {
+        send_doctor_requests(pair.first, clients, API_DOCTORS_MAX + 2);
+        harness_until(pair.first, is_checkup_queued, pair.first);
+        for (int i = 0; i < API_DOCTORS_MAX + 2; i++) { /* In the second round, those that wait leave first. */
+            harness_hang_up(pair.first, clients[round == 0 ? i : API_DOCTORS_MAX + 1 - i]);
         }
         harness_until(pair.first, none_is_in, pair.first);
-    }
-    for (int i = 0; i < API_DOCTORS_MAX + 1; i++) { /* One after the other. */
-        struct reply reply = ask_doctor(pair.first);
-        ck_assert_uint_eq(reply.status, 200);
-        reply_free(&reply);
+        ck_assert(!is_checkup_queued(pair.first));
     }
     end(&pair);
 }
@@ -396,7 +427,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, whose_disk_stalled_is_asked_when_leaders_hand_over_again_and_again);
     tcase_add_test(tcase, a_node_that_waits_is_told_with_its_reason);
     tcase_add_test(tcase, a_client_that_hangs_up_leaves_nothing_behind);
-    tcase_add_test(tcase, so_many_at_once_and_no_more_are_seen);
+    tcase_add_test(tcase, further_requests_share_the_next_checkup);
+    tcase_add_test(tcase, clients_that_hang_up_end_their_checkups);
     tcase_add_test(tcase, whom_a_node_reaches_is_told_to_its_peers);
 }
 
