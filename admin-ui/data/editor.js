@@ -286,6 +286,9 @@ export class KeyEditor {
         const isWritable = this.store.allows("write", this.store.toId(fields.key.value));
         fields.key.setCustomValidity(isWritable ? "" : "This key is in no writable prefix.");
         markSent(this.form, !this.hasDrafts);
+        // "Saved." and "Nothing has changed." do not hold for a new edit.
+        const outcome = this.node.querySelector('.notice :is([data-tone="fine"], [data-tone="idle"])');
+        if (this.seen && this.isEdited) outcome?.remove();
     }
 
     /**
