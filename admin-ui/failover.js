@@ -28,6 +28,8 @@ const letterWidth = 6.6;
 const magnifiedBelow = 0.3;
 // A new leader's first commit and response follow shortly after its election.
 const settleMs = 3000;
+// No message between running nodes takes this long.
+const lateMs = 1000;
 /** @param {string} text */
 const named = (text) => withNames(text, false);
 
@@ -75,6 +77,17 @@ function orderSteps({ nodes, leader }) {
     found.sort((a, b) => b.ago_ms - a.ago_ms || Number(a.step === "follows") - Number(b.step === "follows"));
     const zeroMs = (find("last_contact") ?? found[0])?.ago_ms;
     return found.map((moment) => ({ ...moment, after: zeroMs - moment.ago_ms }));
+}
+
+/**
+ * Returns true if the nodes received a heartbeat long after the old leader had stepped down. They were frozen, so the
+ * times are wrong, and the timeline shows an outage instead.
+ * @param {Api.Failover} failover
+ */
+function hasLateContact({ nodes, before }) {
+    const led = nodes.find(({ id }) => id === before)?.steps?.find(({ step }) => step === "led");
+    const contacts = nodes.flatMap(({ steps = [] }) => steps).filter(({ step }) => step === "last_contact");
+    return contacts.length > 0 && contacts.every(({ ago_ms: agoMs }) => led?.ago_ms - agoMs > lateMs);
 }
 
 /** @param {string} time */
@@ -196,6 +209,11 @@ export class FailoverPanel {
         const found = await getJson("v1/failover");
         if (!found.nodes) {
             if (found.status !== 404) this.seen = "failed"; // The next update retries.
+            return;
+        }
+        if (hasLateContact(found)) {
+            element("failover").hidden = true;
+            this.onLoad(null);
             return;
         }
         addNames(found.names);

@@ -135,6 +135,19 @@ class HistoryOfNodes(PageCase):
         self.wait_for_words("#time-list", "writes were stopped for 25 s: node 1 had no majority and nodes 2 and 3 were down")
         self.assertNotIn("all 3 voters", self.browser.text("body"))
 
+    def test_heartbeats_that_frozen_nodes_read_late_are_no_failover(self) -> None:
+        def make(step: str, ago_ms: int) -> dict[str, object]:
+            return {"step": step, "ago_ms": ago_ms, "term": 3, "node": 1}
+
+        led = make("led", 2900)
+        nodes = [{"id": 1, "steps": [led]}, {"id": 2, "steps": [make("last_contact", 3000), make("leads", 1500)]}]
+        self.stand_in.failover = {"term": 4, "before": 1, "leader": 2, "nodes": nodes}
+        self.open_page(place="#/timeline")
+        self.wait_for_words("#failover", "Node 2 took over from node 1")
+        led["ago_ms"] = 40_000
+        self.browser.run("location.hash = '#/failover'")
+        self.wait_until_equal(False, lambda: self.is_visible("#failover"))
+
     def test_routine_events_replace_a_brief_stop_on_the_overview_but_no_outage(self) -> None:
         for seconds, title in (900, "Outage"), (10, "Last event"):
             with self.subTest(title):
