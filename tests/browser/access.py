@@ -131,8 +131,10 @@ class TokenCluster(PageCase):
 
     def leave_traces(self):
         """Writes a key, and opens it and its log entry. Leaves a draft, and a mark in the page's memory."""
+        self.browser.run("location.hash = '#/console'")
         self.sign_in("write")
         self.send("propose", '{"op":"put","key":"s3cret-key","value":"s3cret-value"}')
+        self.browser.click('#places [href="#/"]')
         index = str(self.cluster.ask(1, "/v1/status")["commit_index"])
         self.wait_until_equal(index, lambda: self.browser.run("return document.getElementById('lanes-slider').ariaValueMax"))
         self.browser.run("window.earlier = 's3cret'; document.getElementById('lanes-slider').focus()")

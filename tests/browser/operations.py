@@ -142,7 +142,7 @@ class Operations(PageCase):
         self.wait_for_words("#findings", 'the command "withdraw" fails')
 
     def test_wrong_argument_is_no_failing_handler_and_hides_none(self) -> None:
-        self.log_in("admin", "#/all")
+        self.log_in("admin", "#/console")
         self.wait_for_words("#console-send", "Propose")
         for arguments in '"amount":"5"', '"amuont":5':
             self.assertEqual("422", self.send("propose", f'{{"op":"deposit",{arguments}}}')["outcome"][:3])
