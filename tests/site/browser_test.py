@@ -5,6 +5,7 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import sys
 import threading
 import unittest
@@ -101,6 +102,14 @@ class BrowserTest(unittest.TestCase):
         self.open_search()
         for words, page in SEARCHES.items():
             self.search(words, page)
+
+    def test_search_finds_each_task_of_the_index(self):
+        guides = (ROOT / "docs/README.md").read_text().partition("## Guides")[2].partition("## Reference")[0]
+        tasks = re.findall(r"\[([^]]+)\]\(([\w-]+)\.md", guides)
+        self.assertGreater(len(tasks), 40)
+        self.open_search()
+        for words, page in tasks:
+            self.search(words, f"{page}.html")
 
     def test_search_finds_options_paths_and_error_codes(self):
         self.open_search()
