@@ -1,21 +1,19 @@
 // The requests that change the cluster: when each is possible, what it causes, and the confirmation before it is sent.
 
-import { hasBundle } from "./bundle.js";
-import { findCompose, hasService, planRemoval } from "./compose.js";
 import { curlCommand, describeVariables } from "./curl.js";
 import { element, say } from "./dom.js";
-import { nameNodes, percent, plural, shellQuote } from "./format.js";
-import { findHelm } from "./helm.js";
+import { nameNodes, percent, plural } from "./format.js";
 import { canVote, findLeader, findPeer, needed } from "./majority.js";
 import { makeCommand } from "./parts.js";
-import { principal } from "./principal.js";
-import { hasToken } from "./token.js";
-import { newestConfiguration } from "./verdict.js";
+import { findPlatform } from "./platform.js";
+import { isStopped, newestConfiguration } from "./verdict.js";
 
 /**
  * A new member also has `url` and `role`.
  * @typedef {ReturnType<typeof describeMember> & {url?: string, role?: string}} Member
  */
+
+/** @typedef {{index?: number, unchanged?: boolean}} Result The body of the response. */
 
 /**
  * @template [Target=Member]
@@ -28,9 +26,12 @@ import { newestConfiguration } from "./verdict.js";
  * @property {(member: Target) => boolean} [isBarred]
  * @property {(member: Target) => ApiRequest} request
  * @property {string[]} [options] Further arguments of curl.
- * @property {(member: Omit<Member, "id"> & {id: string}) => string} [done] Its `id` is the name of the node.
+ * @property {(member: Omit<Member, "id"> & {id: string}, result: Result) => string} [done] Its `id` is the node's name.
+ * @property {(member: Target) => boolean} [holds] Whether the words of `done` are true. Without it, they stay true.
+ * @property {string} [task] The task whose steps go with the action (steps.js).
  * @property {boolean} [follows] Whether the member may have to catch up.
  * @property {boolean} [isDangerous]
+ * @property {boolean} [isSentInOutage] Whether it is sent even if the cluster has no majority.
  */
 
 // Longer than the longest timeout of the API, so that the node's response arrives first.
@@ -53,8 +54,6 @@ export function describeMember(cluster, id, selfId) {
     const others = voters.map((voter) => voter.id).filter((one) => one !== id);
     const [isVoter, isLearner] = [voters, learners].map((list) => list.some((member) => member.id === id));
     const running = others.filter(isUp);
-    const compose = hasService(id) ? findCompose(nodes) : undefined;
-    const cleanup = compose && planRemoval(compose, id, nodes.map((node) => node.id));
     const spare = running.length - needed(others);
     return {
         id,
@@ -64,13 +63,35 @@ export function describeMember(cluster, id, selfId) {
         spare,
         isVoter,
         isLearner,
+        isMember: isVoter || isLearner,
+        isPromoted: learners.some((learner) => learner.id === id && (learner.promote || learner.wants_vote)),
         isUp: isUp(id),
         isSelf: id === selfId,
-        compose,
-        cleanup,
-        helm: findHelm(nodes),
-        bundle: hasBundle(nodes),
+        hasMajority: nodes.length > 0 && !isStopped(cluster),
+        snapshotIndex: nodes.find((node) => node.id === id)?.status?.snapshot?.index,
+        platform: findPlatform(nodes),
     };
+}
+
+/** @param {Member} member */
+export function describeRole({ id, leader, isVoter, isPromoted }) {
+    if (id === leader) return "the leader";
+    return isVoter ? "a voter" : isPromoted ? "a learner that is becoming a voter" : "a learner";
+}
+
+/**
+ * Returns why an action that was offered cannot be done any more, or "".
+ * @param {Action} action
+ * @param {Member} member
+ */
+export function findObstacle(action, member) {
+    const { id, isMember, isUp, hasMajority } = member;
+    if (action.isPossible?.(member) === false) {
+        if (!isMember) return `Node ${id} is no longer a member.`;
+        const standing = `Node ${id} is now ${describeRole(member)}${isUp ? "" : ", and is unavailable"}.`;
+        return member.leader > 0 ? standing : `${standing} The cluster has no leader.`;
+    }
+    return hasMajority || action.isSentInOutage ? "" : "The cluster has lost its majority.";
 }
 
 /** @param {Member} member */
@@ -89,17 +110,14 @@ function warnOfRemoval({ isVoter, others, running, spare }) {
 }
 
 /** @param {Member} member */
-function describeRemoval({ id, leader, isVoter, isUp, isSelf, others, spare, cleanup }) {
+function describeRemoval({ id, leader, isVoter, isUp, isSelf, others, spare, platform }) {
     const remaining = `${plural(others.length, "voter remains", "voters remain")}, and a majority is ${needed(others)}.`;
-    const isOnlyStopped = cleanup && !cleanup.isFinal;
     return [
         isVoter ? remaining : "It does not vote, so the majority stays the same.",
         isVoter && spare > 0 && `The cluster then survives the loss of ${plural(spare, "node")}.`,
         id === leader && "The node transfers its leadership first.",
         isUp && `${id === leader ? "Then it" : "The node"} stops serving its clients, and keeps its data directory.`,
-        isOnlyStopped &&
-            "With docker-compose.yml, resize.sh shrinks the cluster from its last node, down to three. " +
-            "To renew this node, use Replace.",
+        platform === "compose" && "To renew the node instead, use Replace.",
         isSelf && "This page comes from that node: continue on another one afterwards.",
     ].filter(Boolean).join(" ");
 }
@@ -115,6 +133,7 @@ export const actions = {
             "Writes wait until then, usually for a few milliseconds.",
         request: ({ id }) => ({ method: "POST", path: "v1/leader/transfer", body: JSON.stringify({ to: id }) }),
         done: ({ id }) => `Node ${id} leads now.`,
+        holds: ({ id, leader }) => id === leader,
         follows: true,
     },
     promote: {
@@ -125,6 +144,7 @@ export const actions = {
             `It catches up first. A majority is then ${needed([...others, 0])} of ${others.length + 1} voters.`,
         request: ({ id }) => ({ method: "POST", path: `v1/members/${id}/promote` }),
         done: ({ id }) => `Node ${id} is a voter now.`,
+        holds: ({ isVoter }) => isVoter,
         follows: true,
     },
     snapshot: {
@@ -132,13 +152,15 @@ export const actions = {
         isPossible: ({ isUp }) => isUp,
         title: ({ id }) => `Compact the log of node ${id}?`,
         words: () =>
-            "The node writes a snapshot to its own disk and compacts its log. " +
+            "The node writes a snapshot to its own disk and compacts its log, except for the newest entries. " +
             "It keeps serving; a watch can no longer start at a compacted entry.",
         request: ({ id, isSelf }) => ({
             method: "POST",
             path: isSelf ? "v1/snapshot?timeout=60s" : `v1/members/${id}/snapshot`,
         }),
-        done: ({ id }) => `Node ${id} has a new snapshot.`,
+        done: ({ id, snapshotIndex }, { index }) =>
+            `Node ${id} ${index === snapshotIndex ? "needed no" : "has a"} new snapshot.`,
+        isSentInOutage: true,
     },
     remove: {
         verb: "Remove",
@@ -148,62 +170,77 @@ export const actions = {
         warning: warnOfRemoval,
         isBarred: ({ isVoter, spare }) => isVoter && spare < 0,
         request: ({ id }) => ({ method: "DELETE", path: `v1/members/${id}` }),
-        done: ({ id, cleanup, bundle }) =>
-            `Node ${id} is no longer a member.${cleanup || bundle ? "" : " Stop its process when you like."}`,
+        done: ({ id }, { unchanged }) => `Node ${id} ${unchanged ? "had been removed already" : "is no longer a member"}.`,
+        holds: ({ isMember }) => !isMember,
+        task: "retire",
         isDangerous: true,
     },
     add: {
         verb: "Add",
+        isPossible: ({ isMember }) => !isMember, // The same request would change the role of a member.
         title: ({ id, url, role }) => `Add node ${id} at ${url} as a ${role}?`,
         words: ({ role }) => {
             const voting = role === "voter" ? "votes once it has caught up" : "does not vote";
-            return `It must already run with --join. It receives the log, and ${voting}.`;
+            return `It must already run, and wait to join. It receives the log, and ${voting}.`;
         },
-        request: ({ id, url, role }) => ({
-            method: "POST",
-            path: "v1/members",
-            body: JSON.stringify({ id, url, ...(role === "learner" && { role }) }),
-        }),
+        request: ({ id, url, role }) => ({ method: "POST", path: "v1/members", body: JSON.stringify({ id, url, role }) }),
+        task: "add",
         follows: true,
     },
     download: {
         verb: "Download",
         title: () => "Download a backup from this node?",
-        words: ({ bundle }) =>
-            "The file has the whole state, and is not encrypted." +
-            (bundle ? " To restore it, run raftd-node restore FILE on one machine, once all nodes are empty." : ""),
+        words: () => "The file has the whole state, and is not encrypted.",
         request: () => ({ method: "GET", path: "v1/snapshot" }),
         options: ["-f", "-OJ"],
+        task: "restore",
+        isSentInOutage: true,
     },
 };
 
 element("sure-warning").after(makeCommand("", "The request with curl", { id: "sure-curl" }));
 
+/** @type {?() => void} */
+let drawConfirmation = null; // Set while the confirmation is open.
+
+// Keeps an open confirmation true while the cluster changes.
+export const updateConfirmation = () => drawConfirmation?.();
+
 /**
  * Opens the confirmation. Resolves to true if the user confirms.
  * @template Target
  * @param {Action<Target>} action
- * @param {Target} member
+ * @param {() => Target} describe Returns the target as it is now.
+ * @param {(action: Action<Target>, target: Target) => string} [check] Returns why the action is not possible, or "".
  * @returns {Promise<boolean>}
  */
-export function confirmAction(action, member) {
+export async function confirmAction(action, describe, check) {
     const dialog = /** @type {HTMLDialogElement} */ (element("sure"));
-    const warning = action.warning?.(member) ?? "";
-    say("sure-question", action.title(member));
-    say("sure-words", action.words(member));
-    say("sure-warning", warning);
-    say("sure-curl", curlCommand(action.request(member), action.options));
-    say("sure-variables", describeVariables());
+    const draw = () => {
+        const target = describe();
+        const obstacle = check?.(action, target);
+        const warning = obstacle || (action.warning?.(target) ?? "");
+        say("sure-words", obstacle ? "" : action.words(target));
+        say("sure-warning", warning);
+        element("sure-warning").hidden = warning === "";
+        element("sure-curl").parentElement.hidden = Boolean(obstacle);
+        say("sure-variables", obstacle ? "" : describeVariables());
+        element("sure-yes").toggleAttribute("disabled", Boolean(obstacle || action.isBarred?.(target)));
+    };
+    draw();
+    drawConfirmation = draw;
+    say("sure-question", action.title(describe()));
+    say("sure-curl", curlCommand(action.request(describe()), action.options));
     say("sure-yes", action.verb);
-    element("sure-warning").hidden = warning === "";
     element("sure-yes").classList.toggle("danger", Boolean(action.isDangerous));
-    element("sure-yes").toggleAttribute("disabled", Boolean(action.isBarred?.(member)));
     element("sure-no").onclick = () => dialog.close();
     // The dialog may open under the pointer: the second half of a double click does not confirm it.
     element("sure-yes").onclick = ({ detail }) => detail > 1 || dialog.close("yes");
     dialog.returnValue = "";
     dialog.showModal();
-    return new Promise((resolve) => (dialog.onclose = () => resolve(dialog.returnValue === "yes")));
+    await new Promise((resolve) => (dialog.onclose = resolve));
+    drawConfirmation = null;
+    return dialog.returnValue === "yes";
 }
 
 /**
@@ -223,58 +260,4 @@ export function describeProgress(cluster, id) {
     }
     const lag = Math.max(0, status.last_index - peer.match_index);
     return lag > 0 ? `Node ${id} is ${plural(lag, "entry", "entries")} behind.` : `Node ${id} has the whole log.`;
-}
-
-/**
- * @param {ClusterNode[]} nodes
- * @param {number} leader
- */
-export const findContact = (nodes, leader) =>
-    nodes.find((node) => node.id === leader) ?? nodes.find((node) => node.reachable) ?? nodes[0];
-
-/** @param {string} url */
-export const isLoopback = (url) => /^https?:\/\/(127\.0\.0\.1|localhost)[:/]/.test(url);
-
-/**
- * Returns what the user must know about a command that starts or removes a node, or "".
- * @param {string} command
- */
-export function describeRisk(command) {
-    if (command.startsWith("server/package/")) return hasToken() ? "Export an admin token as RAFTCTL_TOKEN first." : "";
-    const hasGuessedPath = / --machine (exec:)?\.\//.test(command);
-    const path = hasGuessedPath ? "Correct the path after --machine: nodes report only the name. " : "";
-    const insecure = command.includes(" --token-file")
-        ? "With --insecure, the nodes send their token and data without TLS."
-        : "With --insecure, anyone who can reach its port has full access. Outside a private network, use --token-file.";
-    return path + (command.includes(" --insecure") ? insecure : "");
-}
-
-/**
- * Only a node with etcd's options reports open_urls.
- * @param {ClusterNode[]} nodes
- */
-export const hasEtcdOptions = (nodes) => nodes.some((node) => node.status?.open_urls);
-
-/**
- * Returns the command that starts a node which joins through `member`. A port that others can reach needs tokens or
- * --insecure.
- * @param {number} id
- * @param {string} url
- * @param {ClusterNode} member
- * @param {...string} more
- */
-export function makeStartCommand(id, url, member, ...more) {
-    const port = url.match(/:(\d+)\/?$/)?.[1] ?? (url.startsWith("https:") ? 443 : 80);
-    const isLocal = isLoopback(url);
-    const listen = `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`;
-    const directory = isLocal ? `raftd-data-${id}` : "/var/lib/raftd";
-    const machine = member.status?.machine ?? "hashmap";
-    const builtIn = machine.match(/^(register|etcd|sqlite)(-\d+)?$/)?.[1];
-    const options = ["--id", id, "--listen", listen, "--advertise", url, "--data-dir", directory, "--join", member.url];
-    if (member.status?.service) options.push("--machine", `exec:./${machine}`);
-    else if (machine !== "hashmap") options.push("--machine", builtIn ?? `./${machine}.so`);
-    const hasTokens = hasToken() || principal()?.credential === "certificate";
-    if (hasTokens) options.push("--token-file", "/etc/raftd/tokens");
-    if (!isLocal && !(hasTokens && url.startsWith("https:"))) options.push("--insecure");
-    return ["raftd", ...options, ...more].map((one) => shellQuote(String(one))).join(" ");
 }

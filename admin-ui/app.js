@@ -2,7 +2,6 @@
 
 import { describeBackup } from "./backup.js";
 import { ChartPanel } from "./charts/panel.js";
-import { findCompose, hasService, inFolder, startCommand } from "./compose.js";
 import { Console } from "./console/console.js";
 import { DataPanel } from "./data/panel.js";
 import { keepsHistory } from "./data/store.js";
@@ -11,7 +10,6 @@ import { element, isWebAddress, make, say, setAttribute, setPlain, setText, upda
 import { EntryBox } from "./entry.js";
 import { FailoverPanel } from "./failover.js";
 import { duration } from "./format.js";
-import { findHelm, forwardCommand } from "./helm.js";
 import { Invitation } from "./invitation.js";
 import { LogLanes } from "./lanes.js";
 import { Leaving } from "./leave.js";
@@ -22,8 +20,10 @@ import { OperateBox } from "./operate.js";
 import { OperationTable } from "./operations.js";
 import { makeCommand } from "./parts.js";
 import { followAddress } from "./places.js";
+import { findHelm } from "./platform.js";
 import { drawRing } from "./ring.js";
 import { Silences } from "./silence.js";
+import { describeSteps, formatSentence, TaskSteps } from "./steps.js";
 import { LiveStream, silentAfterMs } from "./stream.js";
 import { NodeTable } from "./tables.js";
 import { TokenList } from "./token-list.js";
@@ -67,6 +67,10 @@ class Page {
         this.silences = new Silences();
         this.charts = new ChartPanel(this.time);
         this.doctor = new DoctorPanel();
+        this.restartSteps = []; // They are fetched while the node responds, and shown when it does not.
+        this.restart = new TaskSteps((steps, isFailed) => isFailed || (this.restartSteps = steps));
+        this.backupAdvice = "";
+        this.scheduling = new TaskSteps((steps) => (this.backupAdvice = describeSteps(steps)));
         this.invitation = new Invitation();
         this.failover = new FailoverPanel((summary) => this.time.takeFailover(summary));
         this.stream = new LiveStream("v1/cluster/watch", {
@@ -191,13 +195,11 @@ class Page {
 
     // The doctor is out of reach, and other nodes may have stopped since the last update.
     adviseStart() {
-        const { cluster: { nodes = [] } = {}, verdict } = this.last ?? {};
-        const compose = verdict?.state !== "removed" && findCompose(nodes);
-        const lost = verdict?.state === "majority-lost" ? "The majority was already lost. " : "";
-        const helm = findHelm(nodes);
-        if (helm) return { notes: [`${lost}A port-forward ends with its pod. If you use one, start it again:`], command: forwardCommand(helm, location.port) };
-        if (!compose) return { notes: lost ? [`${lost}Start the stopped nodes with their data directories.`] : [] };
-        return { notes: [`${lost}To start all stopped nodes, run this ${inFolder}:`], command: startCommand(compose, nodes.map(({ id }) => id).filter(hasService)) };
+        const state = this.last?.verdict?.state;
+        const steps = state === "removed" ? [] : this.restartSteps;
+        const notes = steps.filter(({ words }) => words).map(({ words, command }) => formatSentence(words) + (command ? ":" : "."));
+        if (state === "majority-lost") notes.unshift("The majority was already lost.");
+        return { notes, command: steps.flatMap(({ command }) => command ?? []).join("\n") };
     }
 
     // Under Helm, the URLs of the members work only within Kubernetes.
@@ -243,7 +245,9 @@ class Page {
         say("version", own?.version ?? "–");
         const backup = describeBackup(cluster.nodes);
         say("backup", backup.text);
-        setAttribute(element("backup"), "title", backup.title);
+        setAttribute(element("backup"), "title", backup.title || this.backupAdvice);
+        if (!backup.title) this.scheduling.update("schedule_backups", {}, cluster);
+        this.restart.update("reconnect", { port: location.port }, cluster);
         say("seen-from", selfId > 0 ? `node ${hasName(selfId) ? shortName(selfId, 14) : selfId}` : "–");
         this.disableWrites(isStopped(cluster));
         this.operate.see(cluster, selfId);

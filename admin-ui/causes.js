@@ -58,16 +58,6 @@ function describeProblem(findings) {
 }
 
 /**
- * Returns the problem without its duration, which the verdict has, and with the page's one word for a dead node.
- * @param {Finding} finding
- */
-function phraseProblem({ code, problem, summary }) {
-    const text = summary ?? problem;
-    if (code !== "member_silent") return text;
-    return text.replace("does not respond; it is", "is").replace("does not respond", "is unreachable");
-}
-
-/**
  * Returns the causes, the worst first. clients: the result of judgeClients, which is newer than the findings.
  * @param {Finding[]} all
  * @param {?ClientVerdict} clients
@@ -84,7 +74,7 @@ export function groupFindings(all, clients) {
         const id = nameCause(finding, clients?.cause?.status, hasLeader);
         const group = groups.get(id) ?? groups.set(id, { id, severity: finding.severity, findings: [] }).get(id);
         const twins = group.findings.filter((one) => nameFinding(one) === nameFinding(finding)).length;
-        const problem = phraseProblem(finding);
+        const problem = finding.summary ?? finding.problem; // The summary omits the duration, which the verdict has.
         const shown = { ...finding, problem, id: `${nameFinding(finding)} ${twins}` };
         const isRootCause = finding.code === id && !finding.node;
         if (isRootCause) group.findings.unshift(shown);

@@ -4,14 +4,14 @@
 
 import { groupFindings, nameFinding } from "./causes.js";
 import { isHint } from "./clients.js";
-import { inFolder } from "./compose.js";
 import { element, make, say, setAttribute, setPlain, setText, updateChildren } from "./dom.js";
 import { duration, plural, prose } from "./format.js";
 import { withNames } from "./names.js";
 import { summarizeService } from "./operations.js";
-import { makeCommand, makeTag } from "./parts.js";
+import { makeTag } from "./parts.js";
 import { may, principal } from "./principal.js";
-import { getJson, hasToken } from "./token.js";
+import { fillSteps, formatSentence, makeStep } from "./steps.js";
+import { getJson } from "./token.js";
 import { describeWorst } from "./verdict.js";
 
 const soonestMs = 1000;
@@ -37,7 +37,6 @@ export class DoctorPanel {
         this.causes = null; // The findings, grouped.
         this.opened = new Set(); // The causes that the user has opened.
         this.wanted = ""; // The finding that the address names, until it has been shown.
-        say("doctor-folder", `Run the commands ${inFolder}.`);
         this.hints = element("hints");
         this.hints.addEventListener("click", () => setAttribute(this.hints, "aria-expanded", this.hints.getAttribute("aria-expanded") !== "true"));
     }
@@ -137,10 +136,6 @@ function setUnselected(target, text, set = setText) {
     if (!target.textContent || getSelection().isCollapsed || !getSelection().containsNode(target, true)) set(target, text);
 }
 
-function formatSentence(text) {
-    return prose(withNames(text)).replace(/^(?!raft|etcd)./, (letter) => letter.toUpperCase());
-}
-
 // Returns whether the cause shows its first step without a click. The first command in sight must be one for the worst cause.
 // The check after a remedy does not count, because a narrow window hides it.
 function showsCure(cause, worst) {
@@ -164,12 +159,12 @@ function fillCause({ children: [details, cure] }, { id, severity, title, isRemed
     // A command with a condition is not the cure by itself, so its alternatives are shown with it. An outage shows all its steps.
     const first = step.conditional || id === "no_leader" ? steps : [step];
     const hasCure = severity === "problem" || (severity === "warning" && step.runnable);
-    fillSteps(cure, isCureShown && hasCure && !isRemedy ? first : []);
+    fillSteps(cure, isCureShown && hasCure && !isRemedy ? first : [], makeCure);
     updateChildren(body, findings, makeFinding, ({ children: [heading, advice, { lastChild: evidence }] }, finding, at) => {
         heading.hidden = finding.problem === title;
         setUnselected(heading, formatSentence(finding.problem));
         // Several nodes often need the same steps.
-        fillSteps(advice, findings.slice(0, at).some(({ command }) => command === finding.command) ? [] : finding.steps);
+        fillSteps(advice, findings.slice(0, at).some(({ command }) => command === finding.command) ? [] : finding.steps, makeCure);
         if (quoting.includes(finding.code)) setUnselected(evidence, finding.evidence, setPlain);
         else setUnselected(evidence, prose(withNames(finding.evidence)).replace(/(?<=\d) (?=(m?s|.iB)\b)/g, "\u00a0"));
     });
@@ -180,17 +175,10 @@ function makeFinding(finding) {
     return make("div", { class: "finding", tabindex: "-1", "data-name": nameFinding(finding) }, make("h3"), make("div", { class: "advice" }), evidence);
 }
 
-function fillSteps(parent, steps) {
-    updateChildren(parent, steps.map((step, place) => ({ ...step, id: place + JSON.stringify(step) })), makeStep);
-}
-
-function makeStep({ words, command = "", remark, conditional, runnable, or_replace: orReplace }) {
-    const after = orReplace && may("admin") ? `${remark}: see the node's menu ⋯ › Replace` : remark;
-    const makeWords = (kind, text) => (text ? [make("p", { class: kind }, formatSentence(text))] : []);
-    const lines = command.replaceAll("; ", "\n");
-    const needsToken = hasToken() && /^curl .*\/v1\//.test(lines) && !lines.includes("Authorization");
-    const code = command ? [makeCommand(needsToken ? lines.replace("curl ", () => 'curl -H "Authorization: Bearer $TOKEN" ') : lines)] : [];
-    if (command && !runnable) code[0].lastChild.remove();
-    const kind = !command ? "after" : conditional ? "condition" : "when";
-    return make("div", { class: "step" }, ...makeWords(kind, words), ...code, ...makeWords("after", after));
+// A command with a placeholder is not offered to copy.
+function makeCure(step) {
+    const remark = step.or_replace && may("admin") ? `${step.remark}: see the node's menu ⋯ › Replace` : step.remark;
+    const made = makeStep({ ...step, remark, command: step.command?.replaceAll("; ", "\n") });
+    if (!step.runnable) made.querySelector(".copy")?.remove();
+    return made;
 }

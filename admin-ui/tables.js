@@ -2,11 +2,12 @@
 
 import { element, isWebAddress, make, setAttribute, setChildren, setNumber, setPlain, setText } from "./dom.js";
 import { bytes, duration, milliseconds, number, percent, plural, wholeMilliseconds } from "./format.js";
-import { findHelm, forwardCommand, namePod } from "./helm.js";
 import { conflictFrom, findReference } from "./logs.js";
 import { findPeer, isHeard } from "./majority.js";
 import { hasName, nodeName, shortName } from "./names.js";
 import { makeButton, makeMenu, makeTag } from "./parts.js";
+import { findHelm, namePod } from "./platform.js";
+import { describeSteps, TaskSteps } from "./steps.js";
 import { makeSvg } from "./svg.js";
 import { newestConfiguration, standingWords, troubleWords } from "./verdict.js";
 
@@ -88,7 +89,7 @@ export class NodeTable {
             const standing = troubleWords(node.status) || standingWords(configuration, node.id);
             const conflict = node.known ? conflictFrom(reference, node.known) : 0;
             const lag = countLag({ ...node, peer }, reference);
-            this.fillRow({ ...node, peer, standing, conflict, lag, helm, silence: silences.measure(node.id), isSelf: node.id === selfId }, reference);
+            this.fillRow({ ...node, peer, standing, conflict, lag, helm, cluster, silence: silences.measure(node.id), isSelf: node.id === selfId }, reference);
         }
         setChildren(element("nodes").tBodies[0], [...this.rows.values()].flatMap(({ row, more }) => [row, more]));
     }
@@ -111,7 +112,8 @@ export class NodeTable {
         });
         row.dataset.key = id;
         toggle.ariaExpanded = "false";
-        return { row, more, toggle, pairs, link, lane, menu, repairedMs: -Infinity };
+        const access = new TaskSteps((steps) => setPlain(link, describeSteps(steps)));
+        return { row, more, toggle, pairs, link, access, lane, menu, repairedMs: -Infinity };
     }
 
     fillRow(node, reference) {
@@ -154,7 +156,7 @@ export class NodeTable {
     }
 }
 
-function fillDetails({ node, pairs, link }) {
+function fillDetails({ node, pairs, link, access }) {
     for (const [at, find] of Object.values(details).entries()) {
         const value = find(node) ?? null;
         pairs.children[at].hidden = value === null;
@@ -163,6 +165,6 @@ function fillDetails({ node, pairs, link }) {
     }
     setAttribute(link, "href", isWebAddress(node.client_url) && !node.helm ? node.client_url : null);
     link.classList.toggle("hint", Boolean(node.helm));
-    if (node.helm) setPlain(link, `For its page, run: ${forwardCommand(node.helm, "", node.id)}`);
+    if (node.helm) access.update("open", { id: node.id }, node.cluster);
     else setText(link, link.href ? `Open the page of node ${node.id}` : "Its client URL is not known.");
 }

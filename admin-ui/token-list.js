@@ -144,7 +144,7 @@ export class TokenList {
 
     /** @param {Api.ListedToken} token */
     async revoke(token) {
-        if (this.view.busy || !(await confirmAction(revocation, token))) return;
+        if (this.view.busy || !(await confirmAction(revocation, () => token))) return;
         await this.send(revocation.request(token), () => {
             if (element("tokens-secret").dataset.id === token.id) this.hideSecret();
             return `The token ${token.id} is revoked.`;

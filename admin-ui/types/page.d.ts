@@ -15,9 +15,9 @@ interface NodePast {
     told: Api.Events;
 }
 
-type Compose = Api.Status["compose"];
 type Helm = Api.Status["helm"];
 type Finding = Api.Doctor["findings"][number];
+type Step = Finding["steps"][number];
 type Failure = Api.Status["clients"]["failures"][number];
 type Grant = Api.Whoami["prefixes"][number];
 type Ability = "read" | "write" | "admin" | "all";

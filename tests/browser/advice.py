@@ -1,19 +1,16 @@
 """Tests of how a finding reads, and of the commands that the page offers under docker-compose.yml, with canned responses."""
 
-import subprocess
 from unittest import mock
 
 from accessible import find_axe, violations
 from page_case import PageCase
-from stand_in import PICTURES, make_cluster, make_cure, make_peer, make_status, make_step, picture_waiting
+from stand_in import PICTURES, echo_facts, make_cluster, make_cure, make_peer, make_status, make_step, picture_waiting
 from webdriver import PATIENCE, wait_for
 
 VISIBLE_TEXT = "return document.querySelector(arguments[0]).innerText"
 VISIBLE_COMMANDS = "return [...document.querySelectorAll('#findings .curl code')].filter((one) => one.checkVisibility()).map((one) => one.innerText)"
 EVIDENCE = "its data directory has instance ID 0123456789abcdef0123456789abcdef"
 REPLACE = "RAFTD_REPLACE=true docker compose -p shop up -d --no-deps node2"
-# Replaces the script by a function that prints its arguments.
-PRINT_ARGUMENTS = 'server/package/replace.sh() { printf "%s\\n" "$@"; }; '
 
 
 class AdviceCase(PageCase):
@@ -155,51 +152,22 @@ class Findings(AdviceCase):
 
 
 class UnderCompose(AdviceCase):
-    def test_add_a_node_offers_the_script_and_nothing_else(self):
-        for members, compose, words, command in (((1, 2, 3), {}, "nodes 4 and 5", "server/package/resize.sh 5"),
-                                                 ((1, 2, 3, 4), {"project": "shop"}, "adds node 5", "server/package/resize.sh 5 -p shop"),
-                                                 ((1, 2, 3, 5), {}, "adds node 4", "server/package/resize.sh 5")):
-            with self.subTest(members):
-                self.open_with(members=members, compose=compose, place="#/operate", width=390)
-                self.wait_for_words("#join-words", words)
-                self.assertEqual(command, self.copy("#join"))
-                self.assertNotRegex(self.browser.run(VISIBLE_TEXT, "#operate"), "raftd --|curl|URL|Continue")
-                self.assert_fits_and_is_accessible()
-        self.keep_picture("compose-add")
-        self.open_with(members=(1, 3), compose={}, place="#/operate")
-        self.wait_for_words("#join-words", "adds node 2")
-        self.assertEqual("server/package/replace.sh node2", self.copy("#join"))
-        self.open_with(members=(1, 2, 3, 4, 5), compose={}, place="#/operate")
-        self.wait_for_words("#join-words", "no further node")
-        self.assertNotIn("Copy", self.browser.run(VISIBLE_TEXT, "#operate"))
-
-    def test_replace_is_one_command_and_the_project_stays_one_word(self):
-        self.open_with(dead=[2], compose={"project": "it's; $HOME"}, width=390)
-        self.choose_on_node(2, "Replace …")
-        self.wait_for_words("dialog[open]", "Waiting for the new node")
-        done = subprocess.run(["bash", "-c", PRINT_ARGUMENTS + self.copy("dialog[open]")], capture_output=True, text=True, check=True)
-        self.assertEqual(["node2", "-p", "it's; $HOME"], done.stdout.splitlines())
+    def test_the_steps_of_the_node_are_shown_with_their_words_and_can_be_copied(self):
+        self.stand_in.steps = echo_facts
+        self.open_with(dead=[2], compose={}, place="#/operate", width=390)
+        self.wait_for_words("#join", "A remark")
+        self.assertEqual("task --for add", self.copy("#join"))
         self.assert_fits_and_is_accessible()
-        self.keep_picture("compose-replace")
-
-    def test_a_node_without_a_service_keeps_the_general_advice(self):
-        self.open_with(members=(1, 2, 3, 6), compose={})
-        self.choose_on_node(6, "Replace …")
-        self.wait_for_words("dialog[open] code", "raftd --id 6 ")
-
-    def test_a_removal_ends_with_the_command_for_the_container(self):
-        for members, node_id, command in (((1, 2, 3, 4, 5), 5, "server/package/resize.sh 4 -p shop"),
-                                          ((1, 2, 3, 5), 5, "server/package/resize.sh 3 -p shop"),
-                                          ((1, 2, 3, 4, 5), 4, "docker compose -p shop stop node4"),
-                                          ((1, 2, 3), 3, "docker compose -p shop stop node3")):
-            with self.subTest(members=members, node=node_id):
-                self.open_with(members=members, compose={"project": "shop"})
-                self.choose("remove", id=node_id)
-                self.assertEqual("stop" in command, "use Replace" in self.browser.text("#sure-words"))
-                self.browser.click("#sure-yes")
-                self.wait_for_words("#action-cleanup", "docker-compose.yml")
-                self.assertEqual(command, self.copy("#action-cleanup"))
-        self.keep_picture("compose-removed")
+        self.choose_on_node(2, "Replace …")
+        self.wait_for_words("dialog[open]", "Run this")
+        self.assertEqual("task --for replace --id 2", self.copy("dialog[open]"))
+        self.assert_fits_and_is_accessible()
+        self.browser.press("\ue00c")
+        self.choose("remove", id=2)
+        self.assertIn("use Replace", self.browser.text("#sure-words"))
+        self.browser.click("#sure-yes")
+        self.wait_for_words("#action-cleanup", "Run this")
+        self.assertEqual("task --for retire --id 2", self.copy("#action-cleanup"))
 
     def test_a_node_that_has_lost_its_volume_shows_only_the_command_of_the_doctor(self):
         def make_picture(last):
@@ -227,12 +195,13 @@ class UnderCompose(AdviceCase):
         wait_for(lambda: "Run the commands" in self.browser.run(VISIBLE_TEXT, "#doctor"), PATIENCE, "the folder")
 
     def test_a_page_whose_node_is_dead_offers_to_start_the_nodes(self):
+        start = "docker compose -p shop up -d --no-recreate node1 node2 node3"
+        self.stand_in.steps = lambda facts: [make_step(start, "to start all stopped nodes")] if facts["for"] == "reconnect" else []
         self.open_with(compose={"project": "shop"}, width=390)
         self.stand_in.state = "silent"
         self.wait_for_words("#notes", "To start all stopped nodes")
-        self.assertEqual("docker compose -p shop up -d --no-recreate node1 node2 node3", self.copy("#banner"))
+        self.assertEqual(start, self.copy("#banner"))
         self.assert_fits_and_is_accessible()
-        self.keep_picture("compose-silent")
         self.stand_in.state = "fine"
         self.wait_for_state("fine")
         self.assertNotIn("docker", self.browser.run(VISIBLE_TEXT, "#banner"))

@@ -6,6 +6,7 @@ import tempfile
 
 from cluster import Cluster  # Also puts tests/cluster on the path.
 from page_case import PageCase
+from webdriver import PATIENCE, wait_for
 
 from bundle_machine import BundleMachine
 from small_disks import can_mount
@@ -41,7 +42,7 @@ class WithBundle(PageCase):
         self.cluster.start(node_id, "--join", self.cluster.url(node_id % 3 + 1))
 
     def test_a_node_and_scheduled_backups_are_added_with_bundles(self):
-        self.assertIn("raftd-bundle", self.browser.run(BACKUP_HINT))
+        wait_for(lambda: "raftd-bundle" in self.browser.run(BACKUP_HINT), PATIENCE, "the tooltip")
         self.open_page(self.url, place="#/operate")
         self.wait_for_words("#join-line", "raftd-bundle HOST --install")
         text = self.browser.run(VISIBLE_TEXT, "#operate")
@@ -55,7 +56,7 @@ class WithBundle(PageCase):
         self.check_view("replace")
         self.cluster.kill(2)
         self.cluster.kill(3)
-        self.wait_for_words("dialog[open]", "run raftd-node recover")
+        self.wait_for_words("dialog[open]", "Follow the advice in the overview")
         self.check_view("replace-barred")
 
     def test_a_removed_node_is_retired(self):
@@ -69,11 +70,10 @@ class WithBundle(PageCase):
         self.wait_for_words(".cure", "raftd-node join")
         self.check_view("one-empty")
         self.restart_empty(2)
-        self.wait_for_words("#notes", "raftd-node recover")
         self.wait_for_words(".cure", "raftd-node recover")
         self.check_view("majority-empty")
         self.restart_empty(1)
-        self.wait_for_words("#sentence", "raftd-node create, join or restore")
+        self.wait_for_words("#sentence", "unless it is new to a running cluster")
         self.wait_for_words(".cure", "raftd-node restore FILE")
         self.check_view("all-empty")
 

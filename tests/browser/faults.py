@@ -221,6 +221,7 @@ class FaultyCluster(ClusterPage):
         self.browser.type_into("#member-url", self.cluster.url(node_id))
         self.browser.run("const role = document.getElementById('member-role'); role.value = 'learner';"
                          "role.dispatchEvent(new Event('input', { bubbles: true }))")
+        self.wait_for_words("#join-line", "--learner")
         folder = str(self.cluster.folder / "node4")
         command = [folder if word == "raftd-data-4" else word for word in shlex.split(self.browser.text("#join-line"))]
         self.cluster.start_with(node_id, command[1:])

@@ -145,10 +145,11 @@ class LivePage(PageCase):
         url = f"http://127.0.0.1:{node.port}"
         self.open_page()
         self.wait_for_role(4, "learnerdoes not vote")
-        for action, fields, role in (("add", {"url": url, "role": "learner"}, "learnerdoes not vote"),
-                                     ("promote", {}, "follower"), ("remove", {}, None)):
+        self.browser.type_into("#member-id", "4")
+        self.wait_for_words("#add-member", f"Node 4 has already joined. This member is a learner at {url}.")
+        for action, role in (("promote", "follower"), ("remove", None)):
             with self.subTest(action):
-                self.choose(action, id=4, **fields)
+                self.choose(action, id=4)
                 self.browser.click("#sure-yes")
                 self.assertTrue(self.take_outcome(70).startswith("200 OK"), self.browser.text(self.outcome_box))
                 self.wait_for_role(4, role)

@@ -2,6 +2,7 @@
 
 from accessible import find_axe, violations
 from page_case import PageCase
+from stand_in import echo_facts
 
 VISIBLE_TEXT = "return document.getElementById('picture').innerText"
 CENTRES = ("return [...document.querySelectorAll(`#${arguments[0]} .moment`)].map((one) => Number(one.getAttribute('cx')))"
@@ -20,7 +21,7 @@ return ["#data .save", "#console-send"].map((button) => {
 
 class Nodes(PageCase):
     def test_details_are_behind_a_click_and_actions_state_their_consequences(self):
-        self.stand_in.state = "unreachable"
+        self.stand_in.state, self.stand_in.steps = "unreachable", echo_facts
         self.open_page(place="#/")
         self.wait_for_advice()
         for words in ("Voted for", "Match index", "Next index", "not committed"):
@@ -32,8 +33,9 @@ class Nodes(PageCase):
             self.browser.press("\ue00c")
         self.choose_on_node(2, "Replace …")
         self.wait_for_words("dialog[open]", "Do not stop it")
-        self.wait_for_words("dialog[open] code", "--id 2 --listen 0.0.0.0:8001 --advertise http://node2:8001")
-        self.wait_for_words("dialog[open] code", "--join http://node1:8001 --insecure --replace")
+        self.wait_for_words("dialog[open] code", "--for replace --id 2 --url http://node2:8001")
+        self.browser.type_into("dialog[open] input", "http://db2:8001")
+        self.wait_for_words("dialog[open] code", "--id 2 --url http://db2:8001")
         axe = find_axe()
         self.assertEqual([], violations(self.browser, axe) if axe else [])
         self.browser.press("\ue00c")

@@ -4,7 +4,7 @@ from unittest import mock
 
 from accessible import find_axe, violations
 from page_case import PageCase
-from stand_in import PICTURES, make_clients, make_cluster, make_peer, make_status
+from stand_in import PICTURES, echo_facts, make_clients, make_cluster, make_peer, make_status
 
 LONG = [f"etcd-production-europe-west4-{at}.internal" for at in range(9)]
 
@@ -159,6 +159,7 @@ class Rows(PageCase):
         self.wait_until_equal(True, lambda: self.is_visible("#log-older"))
 
     def test_members_with_the_options_of_etcd_have_names_and_client_urls_and_need_no_id(self):
+        self.stand_in.steps = echo_facts
         self.open_picture(make_picture(3, [3], ["alpha", "beta", "<b>gamma"], open_urls=[], machine="etcd"), "#/operate")
         self.assertEqual(["alphahttps://alpha:2379", "betahttps://beta:2379", "<b>gammahttps://<b>gamma:2379"],
                          [row["Node"] for row in self.rows()])
@@ -172,26 +173,10 @@ class Rows(PageCase):
         self.browser.press("\ue00c")
         self.browser.type_into("#member-name", "it's")
         self.browser.type_into("#member-url", "https://delta:2380")
-        self.assertEqual("etcdctl --endpoints https://alpha:2379 member add 'it'\\''s' --peer-urls https://delta:2380",
-                         self.browser.text("#join-line"))
+        self.wait_for_words("#join-line", "task --for add --url https://delta:2380 --role voter --name it's")
         self.assertNotRegex(self.browser.run("return document.getElementById('operate').innerText"), "ID|Continue|curl")
         axe = find_axe()
         self.assertEqual([], violations(self.browser, axe) if axe else [])
-
-    def test_the_command_for_a_new_node_names_its_state_machine(self):
-        for name, option in (("sqlite-2", "sqlite"), ("etcd-mine", "./etcd-mine.so"), ("queue", "./queue.so")):
-            self.open_picture(make_picture(3, machine=name), "#/operate")
-            self.browser.type_into("#member-url", "http://node4:8001")
-            self.assertIn(f" --machine {option} ", self.browser.text("#join-line"))
-        self.assertIn("Correct the path", self.browser.text("#join-risk"))
-        self.choose_on_node(3, "Replace …")
-        self.wait_for_words("dialog[open] code", "--machine ./queue.so --insecure --replace")
-
-    def test_the_command_for_a_new_node_of_a_service_names_a_program(self) -> None:
-        self.open_picture(make_picture(3, machine="shop", service=True), "#/operate")
-        self.browser.type_into("#member-url", "http://node4:8001")
-        self.assertIn(" --machine exec:./shop ", self.browser.text("#join-line"))
-        self.assertIn("Correct the path", self.browser.text("#join-risk"))
 
     def test_legend_overlaps_nothing(self):
         self.open_page(place="#/")

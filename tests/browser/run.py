@@ -42,6 +42,7 @@ import history  # noqa: E402
 import live  # noqa: E402
 import login  # noqa: E402
 import members  # noqa: E402
+import membership  # noqa: E402
 import motion  # noqa: E402
 import operations  # noqa: E402
 import outages  # noqa: E402
@@ -70,6 +71,7 @@ CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, outages.O
 CLUSTERS += [*data.CASES, *changes.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs, tokens.Tokens]
 CLUSTERS += [bundle.WithBundle, bundle.MissedBundle, helm.UnderHelm, services.Services, services.Timers, auction.Auction]
 CLUSTERS += [*editing.CASES, *folders.CASES, screenshots.Screenshots]
+CLUSTERS += [membership.AddNode, membership.NodeMenus, membership.UnderCompose]
 
 
 def make_suite(browser, url, nodes, pictures):

@@ -116,6 +116,11 @@ def make_night(node):
     return sorted(events + snapshots, key=lambda event: -event["age_ms"])
 
 
+def echo_facts(facts):
+    """Returns a step whose command has the query of its request, like `task --for add --id 4`."""
+    return [make_step(" ".join(["task", *(f"--{name} {value}" for name, value in facts.items())]), "run this", remark="a remark")]
+
+
 def make_step(command: str, words: str = "", **more: object) -> dict[str, object]:
     """Returns a step of a cure. By default, its command runs as pasted."""
     return {name: value for name, value in {"command": command, "words": words, "runnable": True, **more}.items() if value}
@@ -448,6 +453,7 @@ class StandIn:
         self.requests = []  # The path of each; a picture of a stream counts as /v1/cluster.
         self.principal = {"name": "", "role": "admin", "credential": "none"}  # The response of /v1/whoami.
         self.failover = None  # The answer of GET /v1/failover; None: there was none.
+        self.steps = lambda facts: []  # Returns the steps for the query of GET /v1/doctor/steps.
         self.streams = 0  # Open now.
         self.downtimes = {}  # By the ID of a node.
         self.records = {}  # More members of GET /v1/events, by the ID of a node.
@@ -610,6 +616,11 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if path == "/v1/log":
             if not self.refuses():
                 self.answer_log()
+            return
+        if path == "/v1/doctor/steps":
+            if not self.refuses():
+                steps = self.house.steps(dict(urllib.parse.parse_qsl(self.path.partition("?")[2])))
+                self.answer(200, "application/json", json.dumps({"steps": steps}).encode(), Raft_Node="1")
             return
         if path == "/v1/doctor":
             if "prefixes" in self.house.principal:

@@ -8,7 +8,7 @@ from unittest import mock
 
 from page_case import VIEWS, PageCase
 from live import squeeze
-from stand_in import PAGE, PICTURES, make_cure, make_step
+from stand_in import PAGE, PICTURES, echo_facts, make_cure, make_step
 from webdriver import PATIENCE, wait_for
 
 ONE_MORE = "2 of 3 voters are reachable, so one more failure stops writes."
@@ -253,32 +253,30 @@ class DesignedStates(PageCase):
 
     def test_operate_suggests_the_next_id_and_offers_no_incomplete_command(self):
         self.stand_in.state = "learner"
+        self.stand_in.steps = lambda facts: echo_facts(facts) if "url" in facts else [{"words": "enter a URL"}]
         self.open_page()
         field = "return document.getElementById('member-id')"
         self.wait_until_equal("7", lambda: self.browser.run(f"{field}.value"))
         copyable = "return [...document.querySelectorAll('#operate .copy')].filter((one) => one.checkVisibility()).length"
         self.assertEqual(0, self.browser.run(copyable))
         self.browser.type_into("#member-url", "http://node7:8001")
+        self.wait_for_words("#join-line", "--id 7 --url http://node7:8001 --role voter")
         self.assertEqual(2, self.browser.run(copyable))
         self.assertIn('{"id":7,', self.browser.text("#operate-exchange code"))
-        self.assertIn("full access", self.browser.text("#join-risk"))
         broken = ("return [...document.querySelectorAll('#join-line span')].filter((one) => one.textContent.startsWith('--'))"
                   ".map((one) => one.getClientRects().length)")
         for width in (390, 420, 450):
             self.change_view(width, 800, False)
             self.assertEqual({1}, set(self.browser.run(broken)), "no line ends inside a flag")
 
-    def test_the_command_that_starts_a_new_node_is_given_and_a_text_in_it_stays_one_word(self):
+    def test_the_steps_are_those_of_the_chosen_action(self):
+        self.stand_in.steps = echo_facts
         self.open_page(place="#/operate")
-        self.browser.type_into("#member-url", "http://node4:8007")
-        self.assertEqual("raftd --id 4 --listen 0.0.0.0:8007 --advertise http://node4:8007 --data-dir /var/lib/raftd "
-                         "--join http://node1:8001 --insecure",
-                         self.browser.text("#join-line"))
-        self.browser.type_into("#member-url", "http://x; touch /tmp/harm")
-        self.assertIn("--advertise 'http://x; touch /tmp/harm' ", self.browser.text("#join-line"))
+        self.browser.type_into("#member-url", "http://x; y&id=9")
+        self.wait_for_words("#join-line", "task --for add --id 4 --url http://x; y&id=9 --role voter")
         self.browser.run("const field = document.getElementById('action'); field.value = 'download';"
                          "field.dispatchEvent(new Event('input', { bubbles: true }))")
-        self.assertFalse(self.browser.run("return document.getElementById('join-line').checkVisibility()"))
+        self.wait_until_equal("Run thistask --for restoreCopyA remark", lambda: self.browser.text("#join"))
 
     def test_a_finding_about_the_members_goes_when_they_change(self):
         self.open_page(still=True)
@@ -740,7 +738,7 @@ class DesignedStates(PageCase):
         member = {"id": 4, "url": "http://node4:8001"}
         self.open_page(place="#/operate")
         for action, fields, sent in (
-            ("add", member, ("POST", "/v1/members", member)),
+            ("add", member, ("POST", "/v1/members", {**member, "role": "voter"})),
             ("add", {**member, "role": "learner"}, ("POST", "/v1/members", {**member, "role": "learner"})),
             ("promote", {"id": 6}, ("POST", "/v1/members/6/promote", None)),
             ("remove", {"id": 3}, ("DELETE", "/v1/members/3", None)),

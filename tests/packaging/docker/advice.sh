@@ -13,9 +13,8 @@ docker image inspect raftd >/dev/null 2>&1 || build_image
 copy=$(mktemp -d)
 other=$project-other
 trap 'finish; "${compose[@]/%$project/$other}" down --volumes >/dev/null 2>&1 || true; rm -rf "$log" "$copy"' EXIT
-cp -r --parents $compose_file server/package/*.sh admin-ui "$copy"
+cp -r --parents $compose_file server/package/*.sh "$copy"
 cd "$copy"
-echo '{"type": "module"}' >package.json
 printf '%s\n' RAFTD_PORT_PREFIX=810 "COMPOSE_PROJECT_NAME=$other" >.env
 unset COMPOSE_PROFILES COMPOSE_PROJECT_NAME
 
@@ -30,10 +29,8 @@ request() { # ID PATH CURL_ARGUMENT...
     curl -sf -m 20 "${@:3}" "http://localhost:810$1$2"
 }
 
-evaluate() { # ID PATH EXPRESSION: prints an expression of `reply`, the node's response, and of `page`, the page's module. It must not be empty.
-    node --input-type=module -e "import * as page from './admin-ui/compose.js';
-        const reply = JSON.parse(process.argv[1]);
-        console.log(($3) || process.exit(1));" "$(request "$1" "$2")"
+evaluate() { # ID PATH EXPRESSION: prints an expression of `reply`, the node's response. It must not be empty.
+    node -e "const reply = JSON.parse(process.argv[1]); console.log(($3) || process.exit(1));" "$(request "$1" "$2")"
 }
 
 find_command() { # ID CODE TEXT: sets `advice` to the command of that finding, once it has the text.
@@ -59,16 +56,10 @@ follow_conditional_advice() { # ID CODE TEXT: the condition in front of the comm
     paste_advice
 }
 
-follow_page() { # ID EXPRESSION
-    advice=$(evaluate "$1" /v1/status "$2") || fail "the page has a command for $2"
+follow_page() { # TASK: the web page shows these steps.
+    advice=$(evaluate 1 "/v1/doctor/steps?for=$1" 'reply.steps.find((step) => step.command)?.command') ||
+        fail "the page has a command for $1"
     paste_advice
-}
-
-page_agrees() { # EXPRESSION: the page words the same command as the doctor's last advice.
-    local command
-    command=$(evaluate 1 /v1/status "$1") || true
-    [ "$command" = "${advice%%   # *}" ] || fail "the page has '$command', but the doctor has '$advice'"
-    check "the page has the same command"
 }
 
 is_whole() { # COUNT: there are this many voters, and each has the last value.
@@ -127,7 +118,6 @@ recover_rejects node1 'the cluster serves'
 
 kill_nodes 2
 follow_doctor 1 member_silent node2
-page_agrees 'page.startCommand(reply.compose, [2])'
 recovers 3 "a killed node"
 
 # This doctor is not the node's child, so it must find the project itself. Nothing listens on that port.
@@ -145,19 +135,18 @@ kill_nodes 3
 ! server/package/replace.sh node2 -p "$project" >"$log" 2>&1 || fail "replace.sh rejects a second node"
 grep -q 'First start or replace: node3\.' "$log" || fail "the error names the node that is down: $(cat "$log")"
 write "without node 3"
-follow_page 1 'page.startCommand(reply.compose, [3])'
+follow_page reconnect
 recovers 3 "the page's start of a killed node"
 
-follow_page 1 'page.replaceCommand(reply.compose, 3)'
+follow_page 'replace&id=3'
 recovers 3 "the page's Replace"
 docker exec "$(find_container 1)" sh -c 'raftd inspect --json --data-dir /backups/before-replace-*/node3' | grep -q '"id":2,' ||
     fail "the replaced node's earlier data is kept"
 
 remove_member 3
 follow_doctor 3 removed stop
-page_agrees 'page.planRemoval(reply.compose, 3, [1, 2, 3]).command'
+follow_page 'retire&id=3'
 follow_doctor 1 even_voters node3
-page_agrees 'page.planAddition(reply.compose, [1, 2]).command'
 recovers 3 "the return of one of the first nodes"
 
 kill_nodes 2 3
@@ -173,13 +162,12 @@ docker exec "$(find_container 1)" sh -c 'raftd inspect --json --data-dir /backup
 down_and_up
 recovers 3 "down and up"
 
-follow_page 1 'page.planAddition(reply.compose, [1, 2, 3]).command'
+follow_page add
 recovers 5 "the page's Add a node"
 
 # Node 5 keeps its volume, and runs on. Node 4 is a member, so its data must stay where it is.
 remove_member 5
 follow_doctor 1 even_voters resize.sh
-page_agrees 'page.planAddition(reply.compose, [1, 2, 3, 4]).command'
 recovers 5 "the return of a removed node"
 docker exec "$(find_container 1)" sh -c 'raftd inspect --json --data-dir /backups/before-resize-*/node5' | grep -q '"id":4,' ||
     fail "the removed node's earlier data is kept"
