@@ -28,10 +28,11 @@ class Console(PageCase):
 
     def test_command_follows_the_form_after_a_request(self):
         self.open_page(place="#/console")
-        self.send("propose", "1")
+        command = '{"op":"put","key":"a","value":1}'
+        self.send("propose", command)
         self.assertEqual("", self.browser.text("#console .curl + .hint"))
         self.browser.click("#query")
-        self.assertEqual(f"curl {self.url}/v1/query -d 1", self.browser.text("#console .curl code"))
+        self.assertEqual(f"curl {self.url}/v1/query -d '{command}'", self.browser.text("#console .curl code"))
         self.browser.type_into("#console-text", "2")
         self.assertEqual(f"curl {self.url}/v1/query -d 2", self.browser.text("#console .curl code"))
         self.assertIn("The response is that of the previous one.", self.browser.text("#console .curl + .hint"))
