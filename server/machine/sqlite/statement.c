@@ -316,12 +316,12 @@ static bool run(struct connection *connection, sqlite3_stmt *statement, struct j
     return true;
 }
 
-static uint64_t hash_sql(const char *sql) {
-    return fnv_add(FNV_BASIS, sql, strlen(sql));
+static uint64_t hash_sql(const struct statement *statement) {
+    return fnv_add(FNV_BASIS, statement->text, statement->size);
 }
 
 bool statement_forget_indexed(struct connection *connection, const struct statement *statement) {
-    const uint64_t hash = hash_sql(statement->text);
+    const uint64_t hash = hash_sql(statement);
     uint64_t *known = &connection->indexed_queries[hash % INDEXED_QUERIES_MAX];
     if (*known != hash) {
         return false;
@@ -338,12 +338,12 @@ bool statement_forget_indexed(struct connection *connection, const struct statem
  *
  * Counting costs as much as a short query. A statement whose calls an index has replaced the last time therefore runs
  * without it, under a limit at which a call fails. */
-static bool limit_patterns(struct connection *connection, sqlite3_stmt *statement, struct json_span arguments,
+static bool limit_patterns(struct connection *connection, sqlite3_stmt *statement, const struct statement *source,
                            struct text *why) {
     if (!connection->has_native_patterns || sqlite3_stmt_isexplain(statement) != 0) {
         return true;
     }
-    const uint64_t hash = hash_sql(sqlite3_sql(statement));
+    const uint64_t hash = hash_sql(source);
     uint64_t *known = &connection->indexed_queries[hash % INDEXED_QUERIES_MAX];
     if (*known == hash) {
         sqlite3_limit(connection->db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 0);
@@ -354,7 +354,8 @@ static bool limit_patterns(struct connection *connection, sqlite3_stmt *statemen
     text_say(&sql, sqlite3_sql(statement));
     sqlite3_stmt *program = nullptr;
     int count, calls = 0, code = SQLITE_ERROR;
-    if (compile(connection, sql.bytes, (int)sql.size, &program, nullptr) && bind_all(program, arguments, &count, why)) {
+    if (compile(connection, sql.bytes, (int)sql.size, &program, nullptr) &&
+        bind_all(program, source->members.args, &count, why)) {
         while ((code = sqlite3_step(program)) == SQLITE_ROW) {
             const char *operand = (const char *)sqlite3_column_text(program, EXPLAIN_P4_COLUMN);
             const char *end = operand != nullptr ? strchr(operand, '(') : nullptr;
@@ -431,7 +432,7 @@ bool statement_run(struct connection *connection, struct statement_cache *cache,
         text_say(why, "a query changes nothing: propose this at /v1/propose");
     } else {
         const struct cached_statement entry = {statement, sql, budget_get_steps() - steps_before};
-        done = limit_patterns(connection, statement, arguments, why) && run(connection, statement, arguments, result, why);
+        done = limit_patterns(connection, statement, source, why) && run(connection, statement, arguments, result, why);
         statement = done && add_to_cache(cache, entry) ? nullptr : statement;
     }
     sqlite3_finalize(next);

@@ -102,7 +102,7 @@ END_TEST
 
 /* The argument decides whether the index replaces the call, and with it whether the rows come in its order. */
 START_TEST(plan_follows_each_argument) {
-    static const char sql[] = "SELECT n FROM t WHERE nocase LIKE ?";
+    static const char sql[] = "SELECT n FROM t WHERE nocase LIKE ?; ";
     struct driver driver = open_with(names);
     for (int round = 0; round < 2; round++) {
         contains(driver_query(&driver, with(sql, "[\"x%\"]")), "[[2],[1]]");
