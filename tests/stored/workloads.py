@@ -100,6 +100,9 @@ class Hashmap(Workload):
                 {"op": "set", "key": f"{key}/lease", "value": 2, "unless_ttl": True},
                 {"op": "set", "key": f"{key}/lasting", "value": 2, "unless_ttl": True},
                 {"op": "set", "key": f"{key}/lease", "value": 3, "keep_ttl": True},
+                {"op": "delete", "prefix": f"{key}/lasting", "count": 2},
+                {"op": "put", "key": f"{key}/counted", "value": 1},
+                {"op": "delete", "prefix": f"{key}/counted", "count": 1},
             ]
         return list(map(propose, commands)) + (self.make_history(f"kept/history/{name}/") if self.has_level_8 else [])
 

@@ -30,12 +30,14 @@ bool history_clients_is_author(struct json_span command, struct json_span by) {
 
 /* -- Commands. Each function writes members of an open object. -- */
 
-static void write_range(struct history_sim *history, struct json_writer *writer) {
+/* Returns true for a prefix. */
+static bool write_range(struct history_sim *history, struct json_writer *writer) {
     if (history_sim_pick(history, 3) == 0) {
         json_write_member_text(writer, "key", PICK_FROM(history, keys));
-    } else {
-        json_write_member_text(writer, "prefix", PICK_FROM(history, prefixes));
+        return false;
     }
+    json_write_member_text(writer, "prefix", PICK_FROM(history, prefixes));
+    return true;
 }
 
 /* Writes a string that no other command has, or a small number, which recurs and can be a counter. */
@@ -56,7 +58,9 @@ static void write_step(struct history_sim *history, struct json_writer *writer) 
     const char *op = PICK_FROM(history, ops);
     json_write_member_text(writer, "op", op);
     if (strcmp(op, "delete") == 0) {
-        write_range(history, writer);
+        if (write_range(history, writer) && history_sim_pick(history, 3) == 0) {
+            json_write_member_uint64(writer, "count", history_sim_pick(history, 4));
+        }
         return;
     }
     json_write_member_text(writer, "key", history_sim_pick(history, 4) == 0 ? "ha/1" : PICK_FROM(history, keys));

@@ -156,6 +156,16 @@ static void delete_range(struct history_model *model, struct model_range range) 
     }
 }
 
+/* Returns false if the deletion names another number of keys than its range has. */
+static bool has_expected_count(const struct history_model *model, struct model_range range, struct json_span command) {
+    uint64_t count = 0;
+    for (size_t i = 0; i < model->keys.count; i++) {
+        count += model_range_has(range, model->keys.list[i].name);
+    }
+    uint64_t expected;
+    return !json_member_uint64(command, "count", UINT32_MAX, &expected) || expected == count;
+}
+
 /* Returns false if the key holds no number. The clients' amounts are positive. */
 static bool add_to_key(struct history_model *model, struct json_span name, struct json_span command) {
     const struct model_key *key = model_keys_find(&model->keys, name);
@@ -188,7 +198,9 @@ static bool apply_step(struct history_model *model, struct json_span command) {
         return add_to_key(model, range.key, command);
     }
     if (json_string_is(op, "delete")) {
-        delete_range(model, range);
+        if (has_expected_count(model, range, command)) {
+            delete_range(model, range);
+        }
     } else if (json_string_is(op, "touch")) {
         if (key != nullptr) {
             const raft_index written = key->written;
