@@ -111,7 +111,7 @@ function* readDotenv(text, addLoss) {
  * @property {{key?: string}} [put]
  */
 
-const lineMember = /^(op|(key|value)(_base64)?|verbatim|ttl_ms|at_ms|lease)$/;
+const lineMember = /^(op|(key|value)(_base64)?|note|ttl_ms|at_ms|lease)$/;
 // LockFlagValue and SemaphoreFlagValue. Consul keeps such a key after its release, which raftd would take for held.
 const consulLockFlags = [0x2ddccbc058a50c18n, 0xe0f69a2baa414de0n].map(String);
 
@@ -128,7 +128,7 @@ function readBase64(base64, at) {
 }
 
 /**
- * Returns the value of a line of an export. `verbatim` has its line breaks, and counts unless the value was edited.
+ * Returns the value of a line of an export. Its note, `verbatim`, has the line breaks, and counts unless `json` was edited.
  * @param {string} json
  * @param {unknown} verbatim
  */
@@ -206,7 +206,7 @@ function readEntry(json, at, { format, leases, addLoss }) {
     const isTtlValid = /^[1-9]\d*$/.test(ttlMs ?? 1);
     if (!isValid || !isTtlValid) fail('expected "key", "value", and perhaps a whole "ttl_ms" above 0', at);
     if ("at_ms" in entry) addLoss("a service's timer would become a plain key, and never run", at);
-    const value = "value" in entry ? readValue(members(json).value, entry.verbatim) : readBase64(value64, at);
+    const value = "value" in entry ? readValue(members(json).value, entry.note) : readBase64(value64, at);
     return { key: key64 ? readBase64(key64, at) : { text: key }, value, isUntyped: !("value" in entry), ttlMs, lease, at };
 }
 

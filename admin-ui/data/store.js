@@ -287,14 +287,14 @@ class HashmapStore extends Store {
     batchCommand = (operations) => `{"op":"txn","then":[${operations}]}`;
 
     /**
-     * A value with line breaks also has its exact text, as `verbatim`.
+     * A value with line breaks also has its exact text, as `note`, which a command ignores.
      * @param {Entry} entry
      */
     exportLines({ id, json, endsMs }) {
         const ttlMs = endsMs && Math.max(1, Math.round(endsMs - performance.now()));
         const text = toOneLine(json);
         const command = this.putOperation(id, { text, isJson: true }, { ttlMs }, ttlMs ? "set" : "put");
-        return text === json ? `${command}\n` : `${command.slice(0, -1)},"verbatim":${JSON.stringify(json)}}\n`;
+        return text === json ? `${command}\n` : `${command.slice(0, -1)},"note":${JSON.stringify(json)}}\n`;
     }
 
     /**

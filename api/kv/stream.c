@@ -51,7 +51,7 @@ static void write_put(struct json_writer *out, const struct kv_stream *source, c
         kv_write_expiry(out, entry);
     }
     if (source->with_meta && source->is_json) {
-        verbatim_write(out, entry->value);
+        verbatim_write(out, "verbatim", entry->value);
     }
 }
 

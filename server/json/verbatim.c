@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-void verbatim_write(struct json_writer *writer, struct json_span value) {
+void verbatim_write(struct json_writer *writer, const char *name, struct json_span value) {
     if (memchr(value.data, '\n', value.size) != nullptr || memchr(value.data, '\r', value.size) != nullptr) {
-        json_write_member_string(writer, "verbatim", value.data, value.size);
+        json_write_member_string(writer, name, value.data, value.size);
     }
 }
 

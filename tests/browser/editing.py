@@ -113,7 +113,7 @@ class HashmapEditing(EditingCase):
     def test_an_edited_line_of_an_export_counts_more_than_its_verbatim_text(self):
         self.open_data()
         self.press("Import")
-        self.choose_file(b'{"op":"put","key":"a","value":[ 2],"verbatim":"[\\n1]"}\n{"op":"put","key":"b","value":[" "],"verbatim":"[\\"\\n\\"]"}')
+        self.choose_file(b'{"op":"put","key":"a","value":[ 2],"note":"[\\n1]"}\n{"op":"put","key":"b","value":[" "],"note":"[\\"\\n\\"]"}')
         self.confirm("Import 2 keys")
         self.assertEqual([b"[ 2]", b'[" "]'], [self.read("a"), self.read("b")])
 

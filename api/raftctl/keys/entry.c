@@ -47,9 +47,9 @@ bool entry_parse_int64(struct json_span number, uint64_t *out_number) {
 }
 
 const char *entry_parse(struct json_span object, struct entry_buffers *buffers, struct entry *out_entry) {
-    enum { KEY, VALUE, KEY_BASE64, VALUE_BASE64, TTL, AT, LEASE, MODIFIED, VERBATIM, MEMBERS };
+    enum { KEY, VALUE, KEY_BASE64, VALUE_BASE64, TTL, AT, LEASE, MODIFIED, VERBATIM, NOTE, MEMBERS };
     static const char *const names[MEMBERS] = {"key",   "value", "key_base64", "value_base64", "ttl_ms",
-                                               "at_ms", "lease", "modified",   "verbatim"};
+                                               "at_ms", "lease", "modified",   "verbatim",     "note"};
     struct json_span members[MEMBERS] = {0}, name, member;
     if (json_type(object) != JSON_OBJECT) {
         return "an entry must be a JSON object";
@@ -76,8 +76,9 @@ const char *entry_parse(struct json_span object, struct entry_buffers *buffers, 
         !entry_decode_base64(members[VALUE_BASE64], &buffers->value, &out_entry->value)) {
         return "\"value_base64\" is not base64";
     }
-    if (out_entry->is_json && members[VERBATIM].data != nullptr && json_type(members[VERBATIM]) == JSON_STRING) {
-        const struct json_span text = entry_decode_string(members[VERBATIM], &buffers->value);
+    const struct json_span verbatim = members[members[VERBATIM].data != nullptr ? VERBATIM : NOTE];
+    if (out_entry->is_json && verbatim.data != nullptr && json_type(verbatim) == JSON_STRING) {
+        const struct json_span text = entry_decode_string(verbatim, &buffers->value);
         out_entry->value = verbatim_matches(text, out_entry->value) ? text : out_entry->value;
     }
     if (members[TTL].data != NULL &&
@@ -138,7 +139,7 @@ void entry_write_line(struct json_writer *writer, const struct entry *entry) {
     entry_write_members(writer, entry);
     json_write_optional_uint64(writer, "ttl_ms", entry->ttl_ms);
     if (entry->is_json) {
-        verbatim_write(writer, entry->value);
+        verbatim_write(writer, "note", entry->value); /* A command ignores that member. */
     }
     entry_write_timer(writer, entry);
     if (entry->ttl_ms > 0 && entry->lease != 0) {

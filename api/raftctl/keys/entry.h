@@ -57,7 +57,7 @@ void entry_write_members(struct json_writer *writer, const struct entry *entry);
 void entry_write_value(struct json_writer *writer, const char *name, const char *base64_name, const struct entry *entry);
 /* Writes `at_ms` into an open object, if the entry is a timer. */
 void entry_write_timer(struct json_writer *writer, const struct entry *entry);
-/* Writes the line of an export, without the line end. */
+/* Writes the line of an export, without the line end. For `hashmap` it is also the command that stores the key. */
 void entry_write_line(struct json_writer *writer, const struct entry *entry);
 
 #endif

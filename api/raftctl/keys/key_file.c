@@ -167,8 +167,8 @@ static bool record_lease(struct reader *reader, struct json_span grant, uint64_t
 
 /* Rejects members that import would ignore, such as a condition or a misspelled TTL. */
 static bool check_members(struct reader *reader, struct json_span object, uint64_t line) {
-    static const char *const names[] = {"key",        "value",        "ttl_ms",   "at_ms",    "lease",
-                                        "key_base64", "value_base64", "modified", "verbatim", NULL};
+    static const char *const names[] = {"key",        "value",        "ttl_ms",   "at_ms", "lease",
+                                        "key_base64", "value_base64", "modified", "note",  NULL};
     struct json_span name, member;
     for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &name, &member);) {
         bool is_known = json_string_is(name, "op");
