@@ -90,7 +90,7 @@ function findEffect(store, id, item, file) {
     const old = file.existing.get(id);
     if (!old || hasTtl(old)) return old ? "left out" : "new";
     const value = resolveValue(item, old, file);
-    const isComparable = old.value && !item.ttlMs && (store.isEtcd || old.value.isJson === value.isJson);
+    const isComparable = old.value && !item.ttlMs && (store.isEtcd || !old.value.isJson === !value.isJson);
     return isComparable && toBase64(old.value) === toBase64(value) ? "same value" : "overwrites";
 }
 
