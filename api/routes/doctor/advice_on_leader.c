@@ -6,7 +6,8 @@
 #define ON_ANOTHER_MACHINE "on another machine, with the same security options"
 #define VOLUME_CONDITION   "only if node 1, 2 or 3 still has its volume"
 #define START_ON_LOOPBACK                                                                                                  \
-    "raftd --id {next_id} --listen 127.0.0.1:{next_port} --data-dir raftd-data-{next_id} --join {join_url}{with_machine}"
+    "raftd --id {next_id} --listen 127.0.0.1:{next_port} --data-dir raftd-data-{next_id} --join {join_url}{with_machine}"  \
+    "{with_token_file}"
 #define START_ON_MACHINE                                                                                                   \
     "raftd --id {next_id} --listen 0.0.0.0:8001 --advertise \"{self.scheme}://$(hostname):8001\" "                         \
     "--data-dir /var/lib/raftd --join {join_url}{with_machine}"

@@ -231,6 +231,12 @@ static void append_setting(struct word *word, const char *option, const char *va
     word->value.form = value != nullptr ? word->value.form : SERVICE_TEMPLATE;
 }
 
+static void append_token_file(const struct checkup *checkup, struct word *word) {
+    if (checkup->has_token_file) {
+        append_setting(word, " --token-file ", checkup->token_file, "FILE");
+    }
+}
+
 static const char *find_machine_option(const struct checkup *checkup) {
     const struct checkup_node *self = checkup_find(checkup, checkup->self);
     /* A service may have the name of a built-in state machine. */
@@ -260,9 +266,7 @@ static void append_new_node(const struct checkup *checkup, const struct checkup_
     } else {
         append(word, "%s", find_machine_option(checkup));
     }
-    if (checkup->has_token_file) {
-        append_setting(word, " --token-file ", checkup->token_file, "FILE");
-    }
+    append_token_file(checkup, word);
     append(word, "%s%s", (facts->flags & INSECURE) != 0 ? " --insecure" : "",
            (facts->flags & LEARNER) != 0 ? " --learner" : "");
 }
@@ -295,6 +299,11 @@ static struct next_node find_next_node(const struct checkup *checkup) {
             next.port = MAX(next.port, address.port + 1U);
         }
         next.replicas = MAX(next.replicas, node->id);
+    }
+    /* A removed ID does not join by itself, and its node may still listen on one of the following ports. */
+    if (checkup->highest_removed_id >= next.id) {
+        next.port = (unsigned)MIN(next.port + checkup->highest_removed_id + 1 - next.id, UINT16_MAX);
+        next.id = checkup->highest_removed_id + 1;
     }
     next.replicas |= 1;
     return next;
@@ -336,6 +345,8 @@ static bool append_general(const struct checkup *checkup, const struct checkup_f
         append(word, "%" PRIu64, find_next_node(checkup).replicas);
     } else if (strcmp(name, "with_machine") == 0) {
         append(word, "%s", find_machine_option(checkup));
+    } else if (strcmp(name, "with_token_file") == 0) {
+        append_token_file(checkup, word);
     } else if (strcmp(name, "new_node") == 0) {
         append_new_node(checkup, found, word);
     } else {

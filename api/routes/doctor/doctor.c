@@ -412,6 +412,15 @@ void doctor_take_caller(struct checkup *checkup, const struct request *request) 
     }
 }
 
+static raft_node_id find_highest_removed_id(const struct members *members) {
+    raft_node_id highest = 0;
+    for (size_t i = 0; i < members->removed_count; i++) {
+        const raft_node_id id = members->removed[i].id;
+        highest = id > highest && id < members_id_of(0) ? id : highest;
+    }
+    return highest;
+}
+
 void doctor_list_nodes(struct checkup *checkup, const struct api *api, const struct node_status *status) {
     checkup->self = status->id;
     checkup->service = service_detect();
@@ -446,6 +455,7 @@ void doctor_list_nodes(struct checkup *checkup, const struct api *api, const str
         node->promote = members_is_learner(member) && (member->next == MEMBERS_NEXT_VOTER || member->wants_vote);
         snprintf(node->incarnation, sizeof node->incarnation, "%s", member->incarnation);
     }
+    checkup->highest_removed_id = find_highest_removed_id(&status->members);
     if (members_find(&status->members, status->id) == NULL) {
         include(checkup, api, status->id, api->options.advertise_url);
     }
