@@ -210,7 +210,7 @@ class Page {
         updateChildren(element("other-links"), others, () => make("li", {}, make("a"), make("span")), ({ children: [link, note] }, node) => {
             setText(link, `node ${node.id}, ${node.client_url}`);
             setAttribute(link, "href", new URL(location.hash, node.client_url).href);
-            setText(note, node.reachable ? "" : " (also unreachable)");
+            setText(note, node.reachable ? "" : " (unreachable)");
         });
     }
 

@@ -207,6 +207,8 @@ export class TimeLine {
                 known = changes.has(`${subject} ${event.member}`) || (!event.change && isNamed(event));
                 changes.add(`${subject} ${event.member}`);
             }
+            // The first response of a new member is no return.
+            if (event.change === "added" && !last.has(about)) last.set(about, "answers");
             if (seen) known = last.get(subject) === kind;
             if (seen || (["started", "ran"].includes(kind) && last.get(by) === "silent")) last.set(about, kind);
             if (known) continue;

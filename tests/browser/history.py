@@ -135,6 +135,16 @@ class HistoryOfNodes(PageCase):
         self.wait_for_words("#time-list", "writes were stopped for 25 s: node 1 had no majority and nodes 2 and 3 were down")
         self.assertNotIn("all 3 voters", self.browser.text("body"))
 
+    def test_the_first_response_of_a_new_member_is_no_return(self) -> None:
+        def make(kind: str, seconds: int, subject: int, **more: object) -> dict[str, object]:
+            return {"age_ms": 1000 * seconds, "kind": kind, "term": 3, "subject": subject, **more}
+
+        added = make("members", 90, 7, change="added", member=3)
+        self.stand_in.records = {1: {"events": [added, make("answers", 89, 3), make("silent", 60, 3), make("answers", 30, 3)]}}
+        self.open_page(place="#/timeline")
+        self.wait_for_words("#time-list", "node 3 is reachable again after 30")
+        self.assertEqual(1, self.browser.text("#time-list").count("reachable again"))
+
     def test_heartbeats_that_frozen_nodes_read_late_are_no_failover(self) -> None:
         def make(step: str, ago_ms: int) -> dict[str, object]:
             return {"step": step, "ago_ms": ago_ms, "term": 3, "node": 1}

@@ -133,6 +133,15 @@ class NodeMenus(MembershipCase):
         self.cluster.ask(1, "/v1/leader/transfer", b'{"to":1}')
         self.wait_until_equal(False, lambda: self.is_visible("#action-outcome"))
 
+    def test_a_removed_node_does_not_call_itself_unreachable(self):
+        self.start_cluster(1)
+        learner = self.join_as_learner()
+        self.open_page(self.cluster.url(learner), place="#/")
+        self.cluster.ask(1, f"/v1/members/{learner}", method="DELETE")
+        self.wait_for_state("removed")
+        self.cluster.kill(1)
+        self.wait_for_words("#other-links", f"node 1, {self.cluster.url(1)} (unreachable)")
+
     def test_a_second_compaction_claims_no_new_snapshot(self):
         self.start_cluster(1)
         self.cluster.propose(1, 3)
