@@ -246,6 +246,7 @@ export class FolderChanges {
         const onReverted = () => {
             this.heading.focus({ preventScroll: true });
             this.refresh();
+            this.view.setResult(); // The revert may have undone what it reports.
             this.view.panel.restart();
         };
         this.content.replaceChildren(new ChangeList(this.view, { prefix: this.view.folder }, onReverted).node);

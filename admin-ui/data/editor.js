@@ -309,7 +309,7 @@ export class KeyEditor {
             return;
         }
         if (entry?.version < seen?.version || (!entry && !seen)) return;
-        const words = entry ? "Another client has changed this key." : "This key has been deleted, or has expired.";
+        const words = entry ? "This key has changed meanwhile." : "This key has been deleted, or has expired.";
         const isInUse = this.isEdited || this.isHistory || this.fields.text === document.activeElement;
         if (entry && !isInUse) this.reload(true);
         else this.setNotice("warn", words, this.isEdited ? "Discard my edit" : "Reload");

@@ -7,7 +7,8 @@ import { ActionDialog, showCommand } from "./review.js";
 import { makeHint, makeNote } from "./show.js";
 
 const limitWords =
-    "A revert undoes neither keys with a TTL nor the command add. Deleted keys that had a TTL do not come back.";
+    "A revert does not undo the command add. It neither brings back nor deletes a key with a TTL, " +
+    "but may overwrite it with an earlier value that never expires.";
 const finalWords = "It may not be possible to undo this revert: it may be too large for the history of keys.";
 
 /** @param {WriteResult} result */

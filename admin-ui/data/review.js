@@ -127,13 +127,13 @@ export async function reviewChange(store, { verb, id, value, seen, expiry, isRev
         const ends = expiry ?? keepExpiry(store, current);
         const request = value ? store.saveRequest(id, value, current, ends) : store.deleteRequest(id, current);
         const makeDetails = () => [
-            ...(isConflict && seen && current ? [showExactDifference("Their change", seen.value, current.value)] : []),
+            ...(isConflict && seen && current ? [showExactDifference("Changed meanwhile", seen.value, current.value)] : []),
             showExactDifference(value ? "Your change" : "Deleted value", current?.value, value),
             showCommand(request),
         ];
         const isHidden = [seen?.value, current?.value, value].some((one) => one && isSecret(id, one)) && !isRevealed;
-        const rivalWrite = `Another client has ${seen ? "changed" : "created"} this key.`;
-        const happened = !current ? "The key has been deleted, or has expired." : rivalWrite;
+        const conflict = seen ? "This key has changed meanwhile." : "This key exists already.";
+        const happened = !current ? "The key has been deleted, or has expired." : conflict;
         dialog.body.replaceChildren(
             ...(isConflict ? [make("div", { role: "alert" }, makeNote("warn", `Nothing was changed. ${happened}`))] : []),
             ...[...listEffects(current ?? seen, value, ends), ...notes].map((words) => make("p", {}, words)),

@@ -159,7 +159,7 @@ class Changes(ChangesCase):
         self.open_change(2)
         self.press("Revert the folder")
         self.wait_for_dialog("It will restore 110 keys and delete 1 key.")
-        self.wait_for_dialog("neither keys with a TTL nor the command add")
+        self.wait_for_dialog("neither brings back nor deletes a key with a TTL")
         self.assertEqual([*list(before)[:100], "and 11 more"], self.list_named_keys("Reverted keys"))
         self.assertEqual(["app/lock"], self.list_named_keys("Skipped keys"))
         self.check_viewports("revert")
@@ -179,6 +179,30 @@ class Changes(ChangesCase):
         self.confirm("Close")
         self.assertEqual({**before, "app/lock": 1}, self.read_all())
         self.wait_until_equal("111 keys", lambda: self.browser.text("#data .count"))
+
+    def test_a_revert_says_that_it_overwrites_a_key_with_a_ttl_and_is_not_blamed_on_another_client(self) -> None:
+        self.propose({"op": "put", "key": "a", "value": "old"}, {"op": "set", "key": "a", "value": "new", "ttl_ms": 600_000})
+        self.open_data()
+        self.open_key("a")
+        self.edit_text("draft")
+        self.press("Changes", "Revert the key")
+        self.wait_for_dialog("may overwrite it with an earlier value that never expires")
+        self.confirm("Revert 1 key", "Close")
+        stored = self.query({"op": "get", "key": "a", "meta": True})
+        self.assertEqual(("old", False), (stored["value"], "expires_ms" in stored))
+        self.wait_for_words("#data .notice", "This key has changed meanwhile.")
+        self.press("Value", "Save", "Save")
+        self.wait_for_dialog("Nothing was changed. This key has changed meanwhile.")
+
+    def test_a_revert_removes_the_report_of_the_deletion(self) -> None:
+        self.put("app/a", 1)
+        self.open_data("/app/?changes")
+        self.confirm("Delete folder", "Delete 1 key")
+        self.wait_for_words("#data .result-words", "Deleted 1 key.")
+        self.wait_for_changes(["deleted", "a", ""], ["created", "a", "1"])
+        self.confirm("Revert the folder", "Revert 1 key", "Close")
+        self.wait_for_names(["a"])
+        self.wait_until_equal("", lambda: self.browser.text("#data .result-words"))
 
     def test_a_rejected_revert_shows_its_cause(self) -> None:
         self.put("app/a", 1)

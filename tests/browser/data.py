@@ -273,7 +273,7 @@ class HashmapData(DataCase):
         self.edit_text("mine")
         self.browser.run("const text = document.querySelector('#data textarea'); text.focus(); text.setSelectionRange(0, 1)")
         self.put("a", "theirs")
-        self.wait_for_words("#data .notice", "Another client has changed this key")
+        self.wait_for_words("#data .notice", "This key has changed meanwhile")
         self.assertEqual(["mine", 0, 1], self.browser.run("const { value, selectionStart, selectionEnd } = document.activeElement;"
                                                           "return [value, selectionStart, selectionEnd]"))
         self.press("Save", "Save")
@@ -295,7 +295,7 @@ class HashmapData(DataCase):
         self.press("New key")
         self.set_field("key", "a")
         self.press("Create", "Create")
-        self.wait_for_words("dialog[open]", "Another client has created this key")
+        self.wait_for_words("dialog[open]", "This key exists already")
         self.assertEqual(b"again", self.read("a"))
         self.browser.take_log("browser")
 
@@ -329,7 +329,7 @@ class HashmapData(DataCase):
         self.press("Save")
         self.put("json", {"limit": 10})
         self.press("Save")
-        self.wait_for_words("dialog[open]", "Their change")
+        self.wait_for_words("dialog[open]", "Changed meanwhile")
         self.assertEqual(["-" + json.dumps(value, separators=(",", ":")), "+}"], [self.changed_lines()[at] for at in (0, -1)])
         self.confirm("Overwrite")
         self.assertEqual(json.dumps({**value, "limit": 11}, indent=2).encode(), self.read("json"))
@@ -636,7 +636,7 @@ class EtcdData(DataCase):
         self.press("New key")
         self.set_field("key", "/own/secrets/shop/db")
         self.press("Create", "Create")
-        self.wait_for_words("dialog[open]", "Another client has created this key")
+        self.wait_for_words("dialog[open]", "This key exists already")
         self.assertFalse(self.is_in_page("-password"))
         self.confirm("Cancel")
         for row in (1, 4, 0):
