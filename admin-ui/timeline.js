@@ -175,13 +175,20 @@ export class TimeLine {
         return news;
     }
 
+    // A leader reports a node that waits without its data as silent, although it responds.
+    isAboutWaitingNode({ kind, subject, atMs }) {
+        const record = kind === "silent" ? this.records.get(subject) : undefined;
+        return record?.isReachable && record.status?.role === "waiting" && atMs > record.eventsMs;
+    }
+
     // Merges the events of all nodes. Former members keep their lanes.
     gather(members) {
         const oldest = performance.now() - dayMs;
         const former = [...this.records.values()].flatMap(({ events }) => events).filter(({ change }) => change === "removed").map(({ member }) => member);
         const ids = (this.ids = [...new Set([...members, ...former])].sort((a, b) => a - b));
         this.spells = new Map(ids.map((id) => [id, this.findRecord(id).listSpells()]));
-        const listOwn = (id) => [...this.listEvents(id).filter(({ kind }) => !superseded.has(kind)), ...listAbsenceEvents(this.spells.get(id))];
+        const isTold = (event) => !superseded.has(event.kind) && !this.isAboutWaitingNode(event);
+        const listOwn = (id) => [...this.listEvents(id).filter(isTold), ...listAbsenceEvents(this.spells.get(id))];
         const all = ids.flatMap((id) => [...listOwn(id).map((event) => ({ ...event, by: id })), ...(this.own.get(id) ?? []), ...this.listStops(id)]);
         // A node that is down, or has restarted since, does not report that it led: its followers do.
         const told = new Set(all.filter(({ kind }) => kind === "leader").map(({ by, term }) => `${by} ${term}`));

@@ -1,6 +1,7 @@
 """Tests that the timeline shows the outages that real nodes have recorded, and nothing that they have not."""
 
 import re
+import shutil
 
 from cluster import Cluster
 from faults import ClusterPage
@@ -98,6 +99,22 @@ class OutagesOfCluster(ClusterPage):
         wait_for(lambda: "leader" in self.list_spells(self.leader), PATIENCE, "the reign that its followers recorded")
         self.wait_until_equal("silent", lambda: self.list_spells(self.leader)[-1])
         self.assertNotRegex(self.browser.text("#time-list"), "Outage|Downtime|majority")
+
+    def test_a_node_that_waits_without_its_data_is_not_drawn_as_unreachable(self) -> None:
+        empty = self.followers[1]
+        self.browser.go("about:blank")
+        self.cluster.kill(empty)
+        shutil.rmtree(self.cluster.folder / f"node{empty}")
+        self.cluster.start(empty)
+        wait_for(lambda: self.cluster.is_listening(empty), PATIENCE, "the empty node")
+        # A new leader reports it as silent after its start.
+        self.cluster.ask(self.leader, "/v1/leader/transfer", b'{"to":%d}' % self.followers[0])
+        list_events = lambda: self.cluster.ask(self.followers[0], "/v1/events")["events"]  # noqa: E731
+        wait_for(lambda: any(event["kind"] == "silent" for event in list_events()), PATIENCE, "the leader's report")
+        self.open_page(place=self.place)
+        self.await_event(f"node {self.followers[0]} takes over")
+        self.await_event(f"node {empty} started")
+        self.wait_until_equal("lost", lambda: self.list_spells(empty)[-1])
 
     def test_a_single_node_records_its_downtime(self) -> None:
         with Cluster(self.raftd, 1) as cluster:
