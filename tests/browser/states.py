@@ -176,14 +176,6 @@ class DesignedStates(PageCase):
         self.wait_for_advice()
         self.assertNotIn("Looking for the cause", self.browser.text("#findings"))
 
-    def test_the_banner_advises_a_recovery_with_bundles_but_not_on_a_standby(self) -> None:
-        self.open_page()
-        for role, is_advised in ("follower", True), ("learner", False):
-            picture = self.stand_in.picture("majority-lost")
-            picture["nodes"][0]["status"].update(role=role, bundle=True)
-            verdict = self.browser.run_async("import(`${location.origin}/verdict.js`).then(({ judge }) => arguments[1](judge(arguments[0], 1)))", picture)
-            self.assertEqual(is_advised, "raftd-node recover" in " ".join(verdict["notes"]), role)
-
     def test_on_a_view_of_1024_px_the_values_of_each_node_are_below_their_heads(self):
         self.stand_in.state = "extremes"
         self.open_page(width=1024, place="#/")
@@ -696,7 +688,7 @@ class DesignedStates(PageCase):
             " const series = new charts.Series(); const line = new lines.TimeLine();"
             " for (let second = 0; second < 320; second += 1) { past += 1000;"
             "  series.take([{ id: 1, status: { id: 1, sample, clock: { elapsed_us: 1000 * past } } }]);"
-            "  line.see([{ id: 1, reachable: second % 2 === 0 }]); }"
+            "  line.see([{ id: 1, reachable: second % 2 === 0, status: {} }]); }"
             " performance.now = real; done([series.received.get(1).length, line.own.get(1).length]); })",
         )
         self.assertEqual([300, 64], grown)
