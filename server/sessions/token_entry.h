@@ -8,9 +8,9 @@
  *     {"token":"expire","utc_ms":N}
  *
  * "revoke" is final, and removes the issued token. "revoke_line" acts on behalf of one member, named by its instance ID.
- * "withdraw" removes the revocation at that index, so a delayed withdrawal misses a newer one. A restore or a recovery keeps
- * the revocations of members that are gone, and any member whose file gains the line withdraws them. "expire" removes the
- * tokens that have expired both by the leader's time of day and by cluster time.
+ * "withdraw" removes the revocation at that index, so a delayed withdrawal misses a newer one. A restore or a recovery
+ * keeps the revocations of members that are gone, and any member whose file gains the line withdraws them. "expire" removes
+ * the tokens that have expired both by the leader's time of day and by cluster time.
  *
  * A token that never expires has neither "expires_ms" nor "ttl_ms". */
 #ifndef RAFTD_TOKEN_ENTRY_H
