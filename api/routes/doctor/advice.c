@@ -16,16 +16,6 @@ struct lookup {
     uint64_t facts;
 };
 
-enum platform advice_find_platform(const struct checkup *checkup) {
-    if (checkup->service.manager == SERVICE_HELM) {
-        return HELM;
-    }
-    if (checkup->has_etcd_options) {
-        return ETCD;
-    }
-    return checkup->service.manager == SERVICE_COMPOSE ? COMPOSE : checkup->service.has_bundle ? BUNDLE : PLAIN;
-}
-
 /* -- Steps -- */
 
 /* Appends `part`, after the separator if neither text is empty. */

@@ -20,6 +20,16 @@
 
 static constexpr unsigned DEFAULT_PORT = 8001;
 
+enum platform advice_find_platform(const struct checkup *checkup) {
+    if (checkup->service.manager == SERVICE_HELM) {
+        return HELM;
+    }
+    if (checkup->has_etcd_options) {
+        return ETCD;
+    }
+    return checkup->service.manager == SERVICE_COMPOSE ? COMPOSE : checkup->service.has_bundle ? BUNDLE : PLAIN;
+}
+
 /* -- Options -- */
 
 /* Returns the option of this name if the operator sets it by its variable, or else nullptr. The chart owns a few more
