@@ -293,7 +293,7 @@ class ScriptsTest(ClusterTest):
                 self.assertIn("do not retry", error)
 
     def test_each_has_a_test(self):
-        self.assertEqual(set(os.listdir(EXAMPLES)), set(HAS_TOOLS))
+        self.assertEqual(set(os.listdir(EXAMPLES)) - {"recipes"}, set(HAS_TOOLS))  # The tests of the manual run those.
 
     @unittest.skipUnless(HAS_TOOLS["raft.sh"], "there is no curl")
     def test_bash(self):

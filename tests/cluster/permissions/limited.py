@@ -17,7 +17,7 @@ ELSEWHERE = "write:own/,read:shared/"  # No planted key has these prefixes.
 
 # The calls that show no key. Any limited token may use them.
 OPEN = {*(f"GET /v1/{path}" for path in ("status", "whoami", "cluster", "cluster/watch", "members", "events", "failover", "trace/{id}")),
-        "GET /metrics", "Maintenance/Status", "Maintenance/Alarm", "Auth/AuthStatus"}
+        "GET /v1/doctor/steps", "GET /metrics", "Maintenance/Status", "Maintenance/Alarm", "Auth/AuthStatus"}
 # The calls that create something for the client, or that find nothing of another client.
 OWN = {"POST /v1/sessions", "DELETE /v1/sessions/{id}", "Lease/LeaseGrant"}
 # The calls whose keys decide. All calls that are not named on this page are forbidden.

@@ -30,7 +30,8 @@ NEEDS = {
     **dict.fromkeys([*(f"GET /{path}" for path in ("", "{file}", "healthz", "readyz", "livez", "health", "version", "metrics", "openapi.json")),
                      "Health/Check", "Health/Watch", "Auth/Authenticate", "Auth/AuthStatus", "Cluster/MemberList"], NOTHING),
     **dict.fromkeys([*(f"GET /v1/{path}" for path in ("status", "whoami", "cluster", "cluster/watch", "members", "events", "failover", "trace/{id}")),
-                     "POST /v1/sessions", "DELETE /v1/sessions/{id}", "Lease/LeaseGrant", "Maintenance/Status", "Maintenance/Alarm"], LOGIN),
+                     "GET /v1/doctor/steps", "POST /v1/sessions", "DELETE /v1/sessions/{id}", "Lease/LeaseGrant", "Maintenance/Status",
+                     "Maintenance/Alarm"], LOGIN),
     **dict.fromkeys([*KEYED, "Lease/LeaseLeases"], KEYS),
     **dict.fromkeys([*(f"GET /v1/{path}" for path in ("log", "watch", "doctor", "tracebacks", "snapshot", "sessions/{id}")),  # The session is root's.
                      *(f"POST /v1/{path}" for path in ("leader/transfer", "upgrade", "snapshot", "members", "members/{id}/promote",
