@@ -32,7 +32,8 @@ class MixedLinksTest(ClusterTest):
         """Returns a cluster whose nodes call each other at the ports of a proxy, and the node's port for each of these."""
         ports = free_ports(3)
         urls = [f"{'https' if tls else 'http'}://127.0.0.1:{port}" for port in ports]
-        cluster = self.cluster(tls=tls, etcd=etcd, urls=lambda _: urls)
+        # On a busy host, the proxy's one process can take over a second for the handshakes of all links.
+        cluster = self.cluster(tls=tls, etcd=etcd, urls=lambda _: urls, election="4s")
         if etcd:
             for member, url in zip(cluster.nodes, urls):
                 member.peer_url = member.flags["initial-advertise-peer-urls"] = url
