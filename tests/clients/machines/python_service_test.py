@@ -26,7 +26,8 @@ class PythonOutcomeTest(ServiceTest):
         self.body = lambda _: throw(Refused("taken", code="seat", data=0))
         self.assertEqual(self.node.query(RUN), expected)
         self.assertEqual(self.propose(lambda _: throw(Refused())), {"refused": "refused", "refusal": {}})
-        self.assertEqual([list(outcome) for outcome in self.node.prepare([1, {"op": "other"}, RUN | {"a": 1}])], [["refused"]] * 3)
+        outcomes = self.node.prepare([1, {"op": "other"}, RUN | {"a": 1}])
+        self.assertEqual([list(outcome) for outcome in outcomes], [["refused"], ["refused"], ["refused", "invalid"]])
         self.check_limit(lambda _: throw(Refused("no", data={1})), r"the refusal has the type set.*sorted\(value\)")
         self.check_limit(lambda _: throw(Refused("no", code=7)), "code has the type int; pass a str")
 
