@@ -10,6 +10,16 @@ const char *checkup_severity_name(enum checkup_severity severity) {
     return names[severity];
 }
 
+struct checkup_traits checkup_get_traits(const struct checkup *checkup) {
+    static const struct checkup_traits traits[] = {
+        [SERVICE_CONTAINER] = {.drops_names = true},
+        [SERVICE_KUBERNETES] = {.drops_names = true},
+        [SERVICE_COMPOSE] = {.has_one_network = true, .has_no_standby = true},
+        [SERVICE_HELM] = {.drops_names = true, .owns_dns = true, .has_no_standby = true},
+    };
+    return traits[checkup->service.manager];
+}
+
 const struct checkup_node *checkup_find(const struct checkup *checkup, raft_node_id id) {
     for (size_t i = 0; i < checkup->count; i++) {
         if (checkup->nodes[i].id == id) {

@@ -1,15 +1,5 @@
 #include "api/routes/doctor/checkup.h"
 
-struct checkup_traits checkup_get_traits(const struct checkup *checkup) {
-    static const struct checkup_traits traits[] = {
-        [SERVICE_CONTAINER] = {.drops_names = true},
-        [SERVICE_KUBERNETES] = {.drops_names = true},
-        [SERVICE_COMPOSE] = {.has_one_network = true, .has_no_standby = true},
-        [SERVICE_HELM] = {.drops_names = true, .owns_dns = true, .has_no_standby = true},
-    };
-    return traits[checkup->service.manager];
-}
-
 void checkup_note(struct checkup_finding *found, enum fact fact, bool holds) {
     found->facts.flags |= holds ? fact : 0;
 }
