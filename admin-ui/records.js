@@ -72,10 +72,10 @@ export class NodeRecord {
     isReachable = false;
     isCurrent = false; // Whether the node has been reachable since `takenMs`, and so would have reported any change.
 
-    /** @param {Api.Events} told @param {number} now */
-    take(told, now) {
-        const events = told.events.map(({ age_ms: ageMs, ...event }) => ({ ...event, atMs: now - ageMs }));
-        const [name, hasStart] = [told.downtimes.at(-1)?.duration_ms, events[0]?.kind === "started"];
+    /** @param {Api.Events} response @param {number} now */
+    take(response, now) {
+        const events = response.events.map(({ age_ms: ageMs, ...event }) => ({ ...event, atMs: now - ageMs }));
+        const [name, hasStart] = [response.downtimes.at(-1)?.duration_ms, events[0]?.kind === "started"];
         if (hasStart && name !== this.runName) {
             this.earlier = this.listSpells().slice(-eventsKept).map((spell) => ({ ...spell, isOngoing: false }));
             this.events = this.events.slice(-eventsKept);
@@ -84,9 +84,9 @@ export class NodeRecord {
         this.runName = name;
         this.events = [...this.events.slice(0, this.runStart), ...events];
         this.eventsMs = hasStart || events.length === eventsKept ? events[0].atMs : now - dayMs;
-        this.absencesMs = told.recorded_ms === undefined ? this.eventsMs : now - told.recorded_ms;
-        const lists = { down: told.downtimes, frozen: told.pauses ?? [], minority: told.without_majority ?? [] };
-        this.absences = Object.entries(lists)
+        this.absencesMs = response.recorded_ms === undefined ? this.eventsMs : now - response.recorded_ms;
+        const { downtimes: down, pauses: frozen = [], without_majority: minority = [] } = response;
+        this.absences = Object.entries({ down, frozen, minority })
             .flatMap(([kind, list]) => list.map(({ age_ms: ageMs, duration_ms: ms, voters, ongoing }) => (
                 { kind, from: now - ageMs - ms, to: now - ageMs, voters, isOngoing: ongoing })))
             .sort((a, b) => a.from - b.from || a.to - b.to);

@@ -51,7 +51,7 @@ export function describeSteps(steps) {
 }
 
 /**
- * Asks the node for the steps of a task. If it has none to give, `isFailed` is true, and the only step states why.
+ * Fetches the steps of a task. If the node has none, `isFailed` is true, and the only step states why.
  * @param {string} task
  * @param {Facts} facts
  * @returns {Promise<{steps: Step[], isFailed?: boolean, isFinal?: boolean}>}
@@ -77,7 +77,7 @@ export class TaskSteps {
     }
 
     /**
-     * Asks again if the task, its facts, the members, their leader or the login have changed, or after a failure.
+     * Fetches again if the task, its facts, the members, their leader or the login have changed, or after a failure.
      * @param {string} task
      * @param {Facts} facts
      * @param {Partial<Cluster>} cluster

@@ -12,7 +12,7 @@ struct node_status;
 struct request;
 
 void doctor_handle(struct request *request);
-/* GET /v1/doctor/steps: the steps of a task, such as adding a node. It asks no other node. */
+/* GET /v1/doctor/steps: the steps of a task, such as adding a node. It sends no request to another node. */
 void doctor_handle_steps(struct request *request);
 
 /* All that is wrong, the worst first. */
