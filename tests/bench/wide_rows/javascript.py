@@ -9,10 +9,12 @@ from servers import Raftd
 from wide_rows import Row, alternate
 
 PROGRAM = Path(__file__).parent / "programs/calls.mjs"
+# The load, its title, its goal, and the rounds of its warm-up. V8 compiles during the first 2,000 calls or so, and the CPU time of that
+# would count. A round has 6,400 gets, 60 reads or 100 writes.
 LOADS = [
-    ("get", "a get among 64", 1.5),
-    ("read", "reading a document with fractions", 1.3),
-    ("write", "writing a document with fractions", 1.3),
+    ("get", "a get among 64", 1.5, 2),
+    ("read", "reading a document with fractions", 1.3, 34),
+    ("write", "writing a document with fractions", 1.3, 20),
 ]
 
 
@@ -27,8 +29,8 @@ def measure(rounds: int) -> Iterator[Row]:
         server.start().leader()
         command = ["node", PROGRAM, f"http://127.0.0.1:{server.ports()[0]}"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
-            for load, name, goal in LOADS:
+            for load, name, goal, warm_up in LOADS:
                 sides = [partial(run_load, program, load, side) for side in ("client", "http")]
-                yield Row(f"JavaScript: {name}, CPU", "node:http", goal, *alternate(rounds, *sides, warm_up=2))
+                yield Row(f"JavaScript: {name}, CPU", "node:http", goal, *alternate(rounds, *sides, warm_up=warm_up))
     finally:
         server.stop()
