@@ -60,7 +60,7 @@ class RevertDialog extends ActionDialog {
         const folder = range.prefix ? `all keys in ${store.label(range.prefix)}` : "all keys of the cluster";
         super(`Revert ${"key" in range ? store.label(range.key) : folder}`);
         this.store = store;
-        this.command = { op: "revert", ...range, before: change.index };
+        this.command = { op: "revert", ...range, ...(range.prefix === "" && { all: true }), before: change.index };
         this.request = makeProposal(JSON.stringify(this.command));
         const start = `index ${number(change.index)} (${dateAndTime(change.utcMs)})`;
         this.scope = make("p", {}, `This undoes the changes at ${start} and all later ones, by any author.`);

@@ -192,6 +192,7 @@ class RevertTest(HistoryCase):
         self.assertRegex(self.ctl(*command, code=FAILED)[1], "(?s)a/password.*--except")
         self.ctl(*command, "--except", "a/password")
         self.assertEqual(self.read_state(), {"a/password": "present"})
+        self.assertEqual(self.ctl("purge", "--prefix", "--all")[0], "purged the values of 2 changes\n")
 
     def test_wrong_arguments_change_nothing(self) -> None:
         self.start()
@@ -358,7 +359,7 @@ class UndoTest(HistoryCase):
         self.assertRegex(self.run_on_terminal(terminal, command, "y\n"), r"(?s)this revert cannot be reverted.*exit=0")
         self.assertEqual(self.read_state(), {})
         last = self.put("small", 1)
-        self.assertIn("beyond the log's end", self.ctl("revert", "small", "--before", "1799999999")[1])
+        self.assertRegex(self.ctl("revert", "small", "--before", "1799999999", code=FAILED)[1], "(?s)the log ends at.*a time has the form")
         self.assertRegex(self.run_on_terminal(terminal, f"raftctl revert small --before {last}"), r"(?s)deleted 1.*to undo this.*exit=0")
 
     def test_etcd_deletes_without_a_word(self) -> None:

@@ -99,7 +99,8 @@ class SurvivalTest(ClusterTest):
         for target in ("?prefix&history", "bill?prefix&history", "shop/?prefix&history", "shop/secret?history"):
             self.assertEqual(node.ask("GET", "/v1/kv/" + target, headers=bearer(BILLING)).status, 403, target)
         revert = {"op": "revert", "before": changes[-1]["index"]}
-        for command in ({**revert, "prefix": "", "dry_run": True}, {**revert, "key": "shop/secret"}, {"op": "purge", "prefix": "shop/"}):
+        for command in ({**revert, "prefix": "", "all": True, "dry_run": True}, {**revert, "key": "shop/secret"},
+                        {"op": "purge", "prefix": "shop/"}):
             self.assertEqual(propose(node, BILLING, command).status, 403, command)
         response = propose(node, BILLING, {**revert, "prefix": "billing/"}, "?timeout=15s")
         self.assertEqual(response.json()["result"], {"keys": ["billing/rate"], "restored": 1, "deleted": 0})

@@ -37,10 +37,10 @@ QUERIES = [
     ("Count", {"op": "count", "prefix": "c/"}),
 ]
 HISTORY_COMMANDS = [
-    ("Revert", {"op": "revert", "prefix": "", "before": 3, "dry_run": True, "except": ["a"]}),
+    ("Revert", {"op": "revert", "prefix": "", "all": True, "before": 3, "dry_run": True, "except": ["a"]}),
     ("Revert", {"op": "revert", "key": "a", "before_ms": 2**50}),
     ("Purge", {"op": "purge", "key": "a"}),
-    ("Purge", {"op": "purge", "prefix": "z"}),
+    ("Purge", {"op": "purge", "prefix": "z", "all": False}),
 ]
 HISTORY_QUERIES = [
     ("History", {"op": "history", "prefix": "", "limit": 1}),

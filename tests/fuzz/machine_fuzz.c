@@ -78,13 +78,15 @@ static bool is_reported_by_check_only(const struct bytes *why) {
            (strstr(why->data, " has no \"") != NULL || strstr(why->data, "\" are members of a oneof") != NULL ||
             strstr(why->data, "\" are two requests") != NULL || strstr(why->data, "appears twice") != NULL ||
             strstr(why->data, OPERATION_IS_QUERY) != NULL || strstr(why->data, "\"revert\" or") != NULL ||
-            strstr(why->data, "an object like {\"op\":\"set\"") != NULL);
+            strstr(why->data, "an object like {\"op\":\"set\"") != NULL || strstr(why->data, "\"all\"") != NULL ||
+            strstr(why->data, "none of the keys to revert") != NULL);
 }
 
 /* Returns true if `why` says that the keys or their history do not allow a valid command. */
 static bool is_rejected_by_state(const struct bytes *why) {
     return strstr(why->data, "add needs") != NULL || strstr(why->data, "the sum would") != NULL ||
-           strstr(why->data, "the key holds") != NULL || strstr(why->data, "the history is complete only") != NULL;
+           strstr(why->data, "the key holds") != NULL || strstr(why->data, "the history is complete only") != NULL ||
+           strstr(why->data, "the log ends at") != NULL;
 }
 
 /* What check accepts apply does, but for commands that the cluster is too old for, which never get there, and for what a

@@ -177,7 +177,7 @@ COMMANDS = {
                 Wipe("deletions", lambda s: {"then": [{"op": "delete", "prefix": "k/"}] * s.operations}),
                 Burst("", lambda s: {"then": [put_entry(s)]})],
         "revert": [Scan("one key", lambda s: {"key": s.planted(), "before": s.revision}),
-                   Scan("a dry run", lambda s: {**revert_planting(s), "dry_run": True, "except": [part.text() for part in s.each(100)]}),
+                   Scan("a dry run", lambda s: {**revert_planting(s), "dry_run": True, "except": [part.text("k/") for part in s.each(100)]}),
                    Wipe("all keys", revert_planting)],
         "purge": [Scan("large values", lambda s: {"prefix": "large/"}), Wipe("all keys", lambda s: {"prefix": "k"})],
     },

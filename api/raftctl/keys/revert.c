@@ -25,6 +25,11 @@ static bool parse_target(const struct options *options, const char *command, str
     return true;
 }
 
+static void begin_command(struct range range, const char *op, struct json_writer *command) {
+    range_begin_request(range, op, command);
+    json_write_optional_bool(command, "all", range.is_prefix && range.text[0] == '\0');
+}
+
 /* Ends the command's object, proposes it, and frees it. Returns an exit code. */
 static int send_command(struct ctl *ctl, struct json_writer *command, propose_printer print) {
     size_t size;
@@ -112,7 +117,7 @@ static bool parse_before(const struct options *options, struct moment *out_befor
 
 static void write_revert(const struct options *options, struct range range, struct moment before, bool dry_run,
                          struct json_writer *command) {
-    range_begin_request(range, "revert", command);
+    begin_command(range, "revert", command);
     json_write_member_uint64(command, before.is_time ? "before_ms" : "before", before.number);
     json_write_optional_bool(command, "dry_run", dry_run);
     if (options->except_count > 0) {
@@ -133,28 +138,27 @@ static int confirm_revert(const struct ctl *ctl, struct range range, struct mome
     return code;
 }
 
-/* Prints the alternatives after a rejection, if the history does not reach back to `before`. */
+/* Prints the alternatives after a rejection, if the history does not include `before`. */
 static void explain_rejection(const struct ctl *ctl, struct range range, struct moment before) {
     struct history_page page;
-    if (range_fetch_history(ctl, range, "", 1, &page)->outcome != RAFTCLIENT_DONE ||
-        before.number >= (before.is_time ? page.since_ms : page.since)) {
+    const struct raftclient_answer *response = range_fetch_history(ctl, range, "", 1, &page);
+    if (response->outcome != RAFTCLIENT_DONE) {
         return;
     }
-    ctl_note("choose a later --before%s. For an earlier state, act soon: see docs/backup.md, \"Undo a mistake\"",
-             range.is_prefix ? " or a longer prefix, or leave out a key with --except" : "");
+    if (!before.is_time && before.number > response->index) {
+        ctl_note("a time has the form --before 2027-01-08T03:00:00Z");
+    } else if (before.number < (before.is_time ? page.since_ms : page.since)) {
+        ctl_note("choose a later --before%s. For an earlier state, act soon: see docs/backup.md, \"Undo a mistake\"",
+                 range.is_prefix ? " or a longer prefix, or leave out a key with --except" : "");
+    }
 }
 
 /* Prints what a revert leaves out, and how to undo it. */
-static void explain_revert(const struct ctl *ctl, struct range range, struct moment before,
-                           const struct raftclient_answer *response) {
+static void explain_revert(const struct ctl *ctl, struct range range, const struct raftclient_answer *response) {
     const struct json_span result = {response->result, response->result_size};
     const bool is_empty = result.data != nullptr && read_count(result, "restored") + read_count(result, "deleted") == 0;
     ctl_note("revert undoes neither add nor changes of keys with a TTL; deleted keys that had a TTL do not come back");
-    if (!before.is_time && before.number > response->index) {
-        ctl_note("--before %" PRIu64 " is beyond the log's end at index %" PRIu64
-                 "; a time has the form 2027-01-08T03:00:00Z",
-                 before.number, response->index);
-    } else if (is_empty) {
+    if (is_empty) {
         range_suggest_prefix(range);
     } else if (ctl->options->dry_run) {
         if (undo_is_doubtful(result)) {
@@ -191,7 +195,7 @@ int revert_run(struct ctl *ctl) {
     code = send_command(ctl, &command, print_revert);
     const struct raftclient_answer *response = &ctl->client->answer;
     if (code == CTL_DONE) {
-        explain_revert(ctl, range, before, response);
+        explain_revert(ctl, range, response);
     } else if (code == CTL_FAILED && response->status == 422) {
         explain_rejection(ctl, range, before);
     }
@@ -219,7 +223,7 @@ int purge_run(struct ctl *ctl) {
         return code;
     }
     struct json_writer command = {};
-    range_begin_request(range, "purge", &command);
+    begin_command(range, "purge", &command);
     code = send_command(ctl, &command, print_purge);
     if (code == CTL_DONE) {
         ctl_note("present values stay, so overwrite a secret before the purge. Old values remain in logs, older snapshots, "

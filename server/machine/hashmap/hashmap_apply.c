@@ -239,7 +239,8 @@ static void add_to_counter(struct hashmap *map, const struct hashmap_command *co
 
 /* -- The table -- */
 
-#define KEYED (FORM_MEMBER(OP) | FORM_MEMBER(KEY))
+#define KEYED    (FORM_MEMBER(OP) | FORM_MEMBER(KEY))
+#define PREFIXED (FORM_MEMBER(OP) | FORM_MEMBER(PREFIX) | FORM_MEMBER(ALL))
 
 #define SET_EXAMPLE "{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"ttl_ms\":60000,\"if\":{\"equals\":1}}"
 
@@ -266,7 +267,7 @@ const struct hashmap_kind hashmap_kinds[] = {
      .required = FORM_MEMBER(VALUE),
      .run = compare_and_swap},
     {.form = {.name = "delete",
-              .members = FORM_MEMBER(OP) | FORM_MEMBER(PREFIX) | FORM_MEMBER(ALL) | FORM_MEMBER(QUIET) | FORM_MEMBER(COUNT),
+              .members = PREFIXED | FORM_MEMBER(QUIET) | FORM_MEMBER(COUNT),
               .usage = "It deletes all keys with the prefix: {\"op\":\"delete\",\"prefix\":\"p\"}. For a condition, use "
                        "{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],\"then\":[...]}"},
      .level = MACHINE_LEVEL_EVENTS,
@@ -312,14 +313,14 @@ const struct hashmap_kind hashmap_kinds[] = {
      .required = FORM_MEMBER(BY),
      .find_obstacle = check_sum,
      .run = add_to_counter},
-    {.form = {.name = "revert", .members = FORM_MEMBER(OP) | FORM_MEMBER(PREFIX) | REVERT_MEMBERS, .usage = REVERT_USAGE},
+    {.form = {.name = "revert", .members = PREFIXED | REVERT_MEMBERS, .usage = REVERT_USAGE},
      .level = MACHINE_LEVEL_HISTORY,
      .by_prefix = true,
      .run_alone = key_history_revert},
     {.form = {.name = "revert", .members = KEYED | REVERT_MEMBERS, .usage = REVERT_USAGE},
      .level = MACHINE_LEVEL_HISTORY,
      .run_alone = key_history_revert},
-    {.form = {.name = "purge", .members = FORM_MEMBER(OP) | FORM_MEMBER(PREFIX), .usage = PURGE_USAGE},
+    {.form = {.name = "purge", .members = PREFIXED, .usage = PURGE_USAGE},
      .level = MACHINE_LEVEL_HISTORY,
      .by_prefix = true,
      .run_alone = key_history_purge},

@@ -1,6 +1,11 @@
 /* Commands of `hashmap`: read the same way before they enter the log and when they are applied. */
 #include "server/machine/hashmap/hashmap.h"
 
+#include "server/base/memory.h"
+#include "server/machine/hashmap/key_history_walk.h"
+
+#include <stdlib.h>
+
 /* Returns the row of a command, or NULL. A "key" wins over a "prefix", which earlier versions ignored in their logs. */
 static const struct hashmap_kind *find_kind(const struct hashmap_kind *kinds, const struct operation *operation) {
     bool by_prefix = operation_is_set(operation, OPERATION_PREFIX) && !operation_is_set(operation, OPERATION_KEY);
@@ -356,6 +361,38 @@ static enum machine_verdict check_single(const struct hashmap_kind *kind, const 
     return (kind->form.members & FORM_MEMBER(IF)) != 0 ? check_set_condition(operation, why) : MACHINE_DONE;
 }
 
+/* Returns true if each key of a revert's "except" is in its range. */
+static bool includes_exceptions(const struct hashmap_command *revert) {
+    const struct key_history_range range = {.key = {revert->key.bytes, revert->key.size},
+                                            .is_prefix = revert->kind->by_prefix};
+    char *key = memory_alloc(revert->revert.except.size);
+    bool is_included = true;
+    struct json_cursor cursor = json_open_optional(revert->revert.except);
+    for (struct json_span element; is_included && json_next_element(&cursor, &element);) {
+        is_included = key_history_range_has(&range, (struct json_span){key, json_string_decode(element, key)});
+    }
+    free(key);
+    return is_included;
+}
+
+/* Rejects a revert or a purge that would reach more keys than its author has probably meant. */
+static enum machine_verdict check_range(const struct operation *operation, const struct hashmap_command *command,
+                                        struct machine_output why) {
+    if (!is_flag(operation, OPERATION_ALL)) {
+        return operation_refuse(why, "\"all\" must be true or false");
+    }
+    if (command->kind->by_prefix && command->key.size == 0 && !is_true(operation, OPERATION_ALL)) {
+        operation_format(why, "an empty prefix makes %s apply to all keys; to confirm that, add \"all\":true",
+                         command->kind->form.name);
+        return MACHINE_REFUSED;
+    }
+    if (hashmap_is_revert(command->kind) && !includes_exceptions(command)) {
+        return operation_refuse(why,
+                                "a key in \"except\" is none of the keys to revert; give the whole key, with its prefix");
+    }
+    return MACHINE_DONE;
+}
+
 /* These errors of `check` teach the recommended commands. Those of read_kind are results of `apply`, and cannot change. */
 static const char not_an_object[] = "a command must be an object like {\"op\":\"set\",\"key\":\"k\",\"value\":1}";
 static const char unknown_op[] =
@@ -395,7 +432,10 @@ enum machine_verdict hashmap_check(const char *command, size_t size, struct mach
     }
     enum machine_verdict verdict =
         hashmap_is_txn(parsed.kind) ? check_txn(parsed.kind, &operation, why) : check_single(parsed.kind, &operation, why);
-    return verdict == MACHINE_DONE ? read_arguments(&operation, &parsed, why) : MACHINE_REFUSED;
+    if (verdict == MACHINE_REFUSED || read_arguments(&operation, &parsed, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    return parsed.kind->run_alone != nullptr ? check_range(&operation, &parsed, why) : MACHINE_DONE;
 }
 
 /* -- Feature levels -- */

@@ -149,6 +149,11 @@ static void undo_changes(struct hashmap *map, const struct key_history_plan *pla
 
 enum machine_verdict key_history_revert(struct hashmap *map, const struct hashmap_command *command,
                                         struct machine_output result) {
+    if (!command->revert.by_time && command->revert.before > map->index) { /* It is probably a time. */
+        operation_format(result, "nothing was changed: \"before\" is a log index, and the log ends at %" PRIu64,
+                         map->index);
+        return MACHINE_REFUSED;
+    }
     struct key_history_plan plan;
     const enum machine_verdict verdict =
         key_history_plan_make(map, command, &plan) ? MACHINE_DONE : refuse_revert(&plan.loss, result);

@@ -293,6 +293,7 @@ class LimitedChecks:
                                           ({"prefix": "own"}, False, False), ({"prefix": ""}, False, False), ({"key": "own"}, False, False)):
             for op in ("history", "revertible"):
                 self.assertEqual(self.call_as(team, "POST", "/v1/query", {"op": op, **keys})[0], 200 if may_read else 403, (op, keys))
+            keys |= {"all": True} if keys == {"prefix": ""} else {}
             for command in commands:
                 self.assertEqual(self.call_as(team, "POST", "/v1/propose", command | keys)[0], 200 if may_write else 403, (command, keys))
         for path, message in [("/v1/query", {"op": "history"}), *(("/v1/propose", command) for command in commands)]:

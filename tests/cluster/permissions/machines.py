@@ -62,7 +62,8 @@ class Hashmap(Machine):
                 {"op": "set", "key": self.key, "value": 1, "keep_ttl": True},
                 {"op": "add", "key": self.key + "-count", "by": 1}, {"op": "delete", "prefix": self.key},
                 {"op": "delete", "prefix": self.key, "count": 1},
-                {"op": "revert", "key": self.key, "before": self.index}, {"op": "revert", "prefix": self.key, "before": self.index, "except": ["a"]},
+                {"op": "revert", "key": self.key, "before": self.index},
+                {"op": "revert", "prefix": self.key, "before": self.index, "except": [self.key + "a"]},
                 {"op": "purge", "key": self.key}, {"op": "purge", "prefix": self.key}]
 
     def queries(self):

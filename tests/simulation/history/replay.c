@@ -105,7 +105,9 @@ static enum machine_verdict apply_revert(struct history_sim *history, void *stat
     const struct listing listing = history_queries_check_listing(history, state, revert.range);
     uint64_t before_ms = UINT64_MAX;
     (void)json_member_uint64(command, "before_ms", UINT64_MAX, &before_ms);
-    const bool is_covered = revert.first >= listing.since && before_ms >= listing.since_ms;
+    /* An index beyond the entry's own was that of an entry which a new leader has overwritten. */
+    const bool is_in_log = before_ms != UINT64_MAX || revert.first <= entry->id.index;
+    const bool is_covered = is_in_log && revert.first >= listing.since && before_ms >= listing.since_ms;
     const enum machine_verdict verdict = apply_entry(state, entry, result);
     if (verdict == MACHINE_REFUSED) {
         ck_assert_msg(!is_covered, "the revert at %" PRIu64 " is rejected without a cause: %.*s", entry->id.index,

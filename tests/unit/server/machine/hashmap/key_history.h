@@ -17,6 +17,7 @@
 #define TXN(commands)        "{\"op\":\"txn\",\"then\":[" commands "]}"
 #define KEY(key)             "\"key\":\"" key "\""
 #define PREFIX(prefix)       "\"prefix\":\"" prefix "\""
+#define ALL_KEYS             PREFIX("") ",\"all\":true"
 #define DELETE(range)        "{\"op\":\"delete\"," range "}"
 #define HISTORY(range)       "{\"op\":\"history\"," range "}"
 #define REVERTIBLE(range)    "{\"op\":\"revertible\"," range "}"

@@ -43,7 +43,15 @@ START_TEST(revert_is_rejected_below_since) {
     ck_assert_str_eq(apply_rejected(&map, REVERT(PREFIX("a/"), "\"before\":1")),
                      "nothing was changed: the history is complete only since index 2 (1970-01-01T00:00:01.000Z)");
     check_has(apply_rejected(&map, REVERT(PREFIX("a/"), "\"before_ms\":999")), "since index 2 ");
-    check_has(driver_apply(&map, REVERT(PREFIX(""), "\"before_ms\":1000")), "\"restored\":0,\"deleted\":4}");
+    check_has(driver_apply(&map, REVERT(ALL_KEYS, "\"before_ms\":1000")), "\"restored\":0,\"deleted\":4}");
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(revert_is_rejected_beyond_the_end_of_the_log) {
+    struct driver map = make_mistake();
+    check_has(apply_rejected(&map, format(REVERT(PREFIX("a/"), "\"before\":%" PRIu64), map.index + 2)), "the log ends at");
+    check_has(driver_apply(&map, format(REVERT(PREFIX("a/"), "\"before\":%" PRIu64), map.index + 1)), "\"keys\":[]");
     driver_destroy(&map);
 }
 END_TEST
@@ -60,8 +68,9 @@ START_TEST(except_leaves_out_keys_with_their_gaps) {
     struct driver map = make_mistake();
     ck_assert_str_eq(driver_apply(&map, PURGE(KEY("a/changed"))), "{\"purged\":3}");
     check_has(apply_rejected(&map, REVERT(PREFIX("a/"), "\"before\":6")), "because of a purge of the key \"a/changed\"");
-    ck_assert_str_eq(driver_apply(&map, REVERT(PREFIX("a/"), "\"before\":6,\"except\":[\"a/new\",\"z\",\"a\\/changed\"]")),
-                     "{\"keys\":[\"a/deleted\"],\"restored\":1,\"deleted\":0}");
+    ck_assert_str_eq(
+        driver_apply(&map, REVERT(PREFIX("a/"), "\"before\":6,\"except\":[\"a/new\",\"a/z\",\"a\\/changed\"]")),
+        "{\"keys\":[\"a/deleted\"],\"restored\":1,\"deleted\":0}");
     driver_destroy(&map);
 }
 END_TEST
@@ -69,8 +78,8 @@ END_TEST
 START_TEST(an_error_cuts_a_long_key_between_characters) {
     struct driver map = create_map(LARGE_BUDGET);
     driver_apply(&map, format(SET("%099dé%03000d", "1"), 0, 0));
-    driver_apply(&map, PURGE(PREFIX("")));
-    const char *error = apply_rejected(&map, REVERT(PREFIX(""), "\"before\":2"));
+    driver_apply(&map, PURGE(ALL_KEYS));
+    const char *error = apply_rejected(&map, REVERT(ALL_KEYS, "\"before\":2"));
     check_has(error, "00\"...");
     ck_assert_uint_lt(strlen(error), 256);
     driver_destroy(&map);
@@ -87,7 +96,7 @@ START_TEST(revert_names_the_counters_and_expiring_keys_that_it_skips) {
     driver_apply(&map,
                  TXN(SET("number", "1") "," SET("undone", "4") "," ADD("undone") "," SET("new", "1") "," TOUCH("new")));
     driver_apply(&map, ADD("excepted"));
-    ck_assert_str_eq(driver_apply(&map, format(REVERT(PREFIX(""), "%s,\"except\":[\"excepted\"]"),
+    ck_assert_str_eq(driver_apply(&map, format(REVERT(ALL_KEYS, "%s,\"except\":[\"excepted\"]"),
                                                _i == 0 ? "\"before\":3" : "\"before_ms\":1500")),
                      "{\"keys\":[\"deleted counter\",\"expiring\"],\"restored\":2,\"deleted\":0,"
                      "\"skipped\":[\"counter\",\"lock\",\"new\"],\"skipped_count\":3}");
@@ -110,7 +119,7 @@ START_TEST(revert_names_a_counter_whose_earlier_value_includes_a_later_add) {
     struct driver copy = driver_create(map.machine);
     ck_assert(driver_restore(&copy, snapshot.data, snapshot.size, SIZE_MAX));
     copy.index = map.index;
-    check_has(driver_apply(&copy, REVERT(PREFIX(""), "\"before\":3")),
+    check_has(driver_apply(&copy, REVERT(ALL_KEYS, "\"before\":3")),
               "\"skipped\":[\"a\",\"b\",\"c\",\"d\",\"f\"],\"skipped_count\":5}");
     bytes_free(&snapshot);
     driver_destroy(&copy);
@@ -123,7 +132,7 @@ START_TEST(a_write_of_the_same_bytes_does_not_hide_an_add) {
     driver_apply(&map, TXN(SET("a", "5") "," SET("b", "5")));
     driver_apply(&map, TXN(ADD("a") "," ADD("b")));
     driver_apply(&map, TXN(SET("a", "6") "," SET("b", "6") "," SET("b", "7")));
-    check_has(driver_apply(&map, REVERT(PREFIX(""), "\"before\":3")), "\"skipped\":[\"a\",\"b\"],");
+    check_has(driver_apply(&map, REVERT(ALL_KEYS, "\"before\":3")), "\"skipped\":[\"a\",\"b\"],");
     driver_destroy(&map);
 }
 END_TEST
@@ -133,7 +142,7 @@ START_TEST(a_result_lists_the_first_hundred_keys) {
     for (int i = 149; i >= 0; i--) {
         driver_apply(&map, format(TXN(SET("k%03d", "1") "," ADD("n%03d")), i, i));
     }
-    const char *result = driver_apply(&map, REVERT(PREFIX(""), "\"before\":2"));
+    const char *result = driver_apply(&map, REVERT(ALL_KEYS, "\"before\":2"));
     check_has(result, "\"k099\"],\"restored\":0,\"deleted\":150,");
     check_has(result, "\"n099\"],\"skipped_count\":150}");
     driver_destroy(&map);
@@ -149,7 +158,7 @@ START_TEST(a_revert_may_push_out_the_changes_that_it_undoes) {
     for (int i = 39; i >= 0; i--) {
         driver_apply(&map, format(SET("k%02d", "0"), i));
     }
-    check_has(driver_apply(&map, REVERT(PREFIX(""), "\"before\":42")), "\"restored\":40");
+    check_has(driver_apply(&map, REVERT(ALL_KEYS, "\"before\":42")), "\"restored\":40");
     ck_assert_str_eq(driver_query(&map, LIST), expected);
     ck_assert_uint_gt(read_number(driver_query(&map, HISTORY(PREFIX(""))), "since"), 42);
     free(expected);
@@ -162,10 +171,10 @@ START_TEST(a_revert_tells_if_it_may_not_be_revertible) {
     for (int i = 0; i < 100; i++) {
         driver_apply(&map, format(SET("k%02d", "\"%052d\""), i, i)); /* 100 bytes */
     }
-    check_has(driver_apply(&map, REVERT(PREFIX(""), "\"before\":27,\"dry_run\":true")), "\"deleted\":75}");
-    check_has(driver_apply(&map, REVERT(PREFIX(""), "\"before\":26,\"dry_run\":true")), "76,\"revertible\":false}");
-    check_has(driver_apply(&map, REVERT(PREFIX(""), "\"before\":27")), "\"deleted\":75}");
-    check_has(driver_apply(&map, format(REVERT(PREFIX(""), "\"before\":%" PRIu64), map.index)), "\"restored\":75");
+    check_has(driver_apply(&map, REVERT(ALL_KEYS, "\"before\":27,\"dry_run\":true")), "\"deleted\":75}");
+    check_has(driver_apply(&map, REVERT(ALL_KEYS, "\"before\":26,\"dry_run\":true")), "76,\"revertible\":false}");
+    check_has(driver_apply(&map, REVERT(ALL_KEYS, "\"before\":27")), "\"deleted\":75}");
+    check_has(driver_apply(&map, format(REVERT(ALL_KEYS, "\"before\":%" PRIu64), map.index)), "\"restored\":75");
     driver_destroy(&map);
 }
 END_TEST
@@ -213,6 +222,14 @@ START_TEST(an_unclear_command_is_explained) {
         {REVERT(KEY("k") "," PREFIX("k"), "\"before\":2"), "revert has no \"prefix\""},
         {REVERT(PREFIX("k"), "\"before\":2,\"except\":\"k\""), "array of at most 100 keys"},
         {REVERT(PREFIX("k"), "\"before\":2,\"except\":[1]"), "array of at most 100 keys"},
+        {REVERT(PREFIX("a/"), "\"before\":2,\"except\":[\"a/1\",\"2\"]"), "give the whole key"},
+        {REVERT(PREFIX("a/"), "\"before\":2,\"except\":[\"\",\"a/1\"]"), "give the whole key"},
+        {REVERT(KEY("k"), "\"before\":2,\"except\":[\"k2\"]"), "give the whole key"},
+        {REVERT(PREFIX(""), "\"before\":2"), "makes revert apply to all keys"},
+        {PURGE(PREFIX("")), "makes purge apply to all keys"},
+        {PURGE(PREFIX("") ",\"all\":false"), "add \"all\":true"},
+        {PURGE(PREFIX("k") ",\"all\":1"), "true or false"},
+        {PURGE(KEY("k") ",\"all\":true"), "purge has no \"all\""},
         {PURGE(KEY("k") ",\"dry_run\":true"), "purge has no \"dry_run\""},
         {DELETE(KEY("k") ",\"dry_run\":true"), "delete has no \"dry_run\""},
         {TXN(REVERT(KEY("k"), "\"before\":2")), "cannot hold revert or purge"},
@@ -235,9 +252,8 @@ START_TEST(except_takes_a_hundred_keys) {
     for (size_t i = 0; i < 99; i++) {
         memcpy(keys + (4 * i), "\"k\",", 4);
     }
-    driver_apply(&map, format(REVERT(PREFIX(""), "\"before\":2,\"except\":[%s\"\"]"), keys));
-    check_has(driver_refusal(&map, format(REVERT(PREFIX(""), "\"before\":2,\"except\":[%s\"\",\"\"]"), keys)),
-              "at most 100");
+    driver_apply(&map, format(REVERT(ALL_KEYS, "\"before\":2,\"except\":[%s\"\"]"), keys));
+    check_has(driver_refusal(&map, format(REVERT(ALL_KEYS, "\"before\":2,\"except\":[%s\"\",\"\"]"), keys)), "at most 100");
     driver_destroy(&map);
 }
 END_TEST
@@ -245,6 +261,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, revert_gives_each_key_its_value_before_the_first_undone_change, 0, 3);
     tcase_add_test(tcase, revert_is_rejected_below_since);
+    tcase_add_test(tcase, revert_is_rejected_beyond_the_end_of_the_log);
     tcase_add_test(tcase, a_later_gap_with_an_earlier_time_blocks_a_revert);
     tcase_add_test(tcase, except_leaves_out_keys_with_their_gaps);
     tcase_add_test(tcase, an_error_cuts_a_long_key_between_characters);
