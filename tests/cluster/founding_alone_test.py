@@ -63,6 +63,18 @@ class FoundingAloneTest(ClusterTest):
         self.assert_rejected(node)
         self.found(node)
 
+    @unittest.skipUnless(os.geteuid() == 0, "only root can be somebody else")
+    def test_a_directory_that_the_node_cannot_read_is_not_empty(self):
+        node = self.add_first("--advertise", self.url)
+        self.found(node)
+        node.stop()
+        os.chmod(self.group.directory, 0o755)
+        program = shutil.copy(RAFTD, self.group.directory)  # Where everybody can run it.
+        done = subprocess.run([program, "--data-dir", node.directory, "--listen", f"127.0.0.1:{self.port}", "--advertise", self.url],
+                              capture_output=True, text=True, timeout=DEADLINE, check=False, user=65534, group=65534, extra_groups=[])
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("Permission denied", done.stderr)
+
     def test_a_lasting_restore_does_not_repeat(self):
         backup = self.take_backup(self.cluster(1).start().nodes[0])
         node = self.add_first("--advertise", self.url, "--restore", backup)
