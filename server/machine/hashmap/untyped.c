@@ -1,12 +1,15 @@
 #include "server/machine/hashmap/untyped.h"
 
+#include "server/base/text_encoding.h"
+
 enum json_type untyped_classify(struct json_span value) {
     const enum json_type type = json_type(value);
     return type == JSON_FALSE ? JSON_TRUE : type;
 }
 
 enum json_type untyped_parse(struct json_span text, struct json_span *out_value) {
-    if (!json_scan(text.data, text.size, out_value, nullptr)) {
+    const size_t mark = text_encoding_bom_size(text.data, text.size);
+    if (!json_scan(text.data + mark, text.size - mark, out_value, nullptr)) {
         return JSON_STRING;
     }
     /* Every other value has come inside a command, which takes one level. */

@@ -8,8 +8,8 @@
 /* Returns the type of a scanned value. Both Booleans have JSON_TRUE. */
 enum json_type untyped_classify(struct json_span value);
 
-/* Scans `text` for a JSON value that a key can hold. Returns its type like untyped_classify, or JSON_STRING if there is
- * none. */
+/* Scans `text` for a JSON value that a key can hold, after any byte order mark. Returns its type like untyped_classify, or
+ * JSON_STRING if there is none. */
 enum json_type untyped_parse(struct json_span text, struct json_span *out_value);
 
 /* Returns the error for text that cannot replace a value of this type, which is not JSON_STRING. */

@@ -44,6 +44,7 @@ static const struct {
     {SET("8"), UNTYPED("-10000000000000000001.0"), FOUND("-10000000000000000001.0"), nullptr},
     {SET("[]"), UNTYPED("[1, \\\"\\u00e4\\\"]"), FOUND("[1, \"ä\"]"), nullptr},
     {SET("{}"), UNTYPED("{\\\"a\\\":null}"), FOUND("{\"a\":null}"), nullptr},
+    {SET("{}"), UNTYPED("\\ufeff{ }\\r\\n"), FOUND("{ }"), nullptr},
     {SET("null"), UNTYPED("null"), FOUND("null"), nullptr},
     {SET("true"), SET("\"false\""), FOUND("\"false\""), nullptr},
     {SET("true"), SET("\"false\",\"untyped\":false"), FOUND("\"false\""), nullptr},
