@@ -77,6 +77,17 @@ class PythonMistakesTest(ServiceTest):
             settle(state)
         self.assertRaisesRegex(TypeError, "^settle: credit_each is a generator", service.sandbox)
 
+    def test_variable_with_the_name_of_a_generator_is_none(self) -> None:
+        service = Service("test")
+
+        @service.command
+        def shadowed(state: State) -> Any:
+            def notify(credit_each: Any) -> None:
+                credit_each()
+            notify(list)
+            return list(credit_each(state, ["seller"]))
+        self.assertEqual(service.sandbox().propose({"op": "shadowed"}), ["seller"])
+
     def test_machine_applies_a_stored_command_as_it_always_has_but_its_sandbox_rejects_it(self) -> None:
         machine = Machine("test")
         machine.command(pay)

@@ -74,7 +74,9 @@ def _list_calls(function: Any) -> Iterator[tuple[Any, bool]]:
         variables = inspect.getclosurevars(function)
     except (OSError, SyntaxError, TypeError, ValueError):  # A service also runs without readable sources.
         return
-    names = {**variables.globals, **variables.nonlocals}
+    bound = {node.arg for node in nodes if isinstance(node, ast.arg)}
+    bound |= {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
+    names = {name: value for name, value in {**variables.globals, **variables.nonlocals}.items() if name not in bound}
     statements = {node.value for node in nodes if isinstance(node, ast.Expr)}
     for node in nodes:
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id in names:
