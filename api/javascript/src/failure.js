@@ -3,6 +3,8 @@ import { Rejected, Unavailable } from "./errors.js";
 import { IS_BROWSER } from "./platform.js";
 
 const TOO_LARGE_CURE = "the response is too large for this runtime, so read a long list in pages, with the query list";
+/** No retry helps, but the same request may have succeeded a moment earlier: access has ended, or the space has run out. */
+const CUT_OFF_STATUSES = [401, 403, 507];
 
 export class Failure extends Error {
   /**
@@ -31,10 +33,18 @@ export function classifyProblem(url, status, problem, retryAfter) {
   const detail = isFromNode ? problem.detail : `${url} responded with ${status < 400 ? "a redirect" : `status ${status}`}`;
   const outcome = problem?.outcome ?? (status >= 500 ? "unknown" : "rejected");
   // If a reused connection breaks, a browser silently resends the request. The outcome then covers only the second copy.
-  const isUnknown = outcome !== "rejected" || (IS_BROWSER && isTransient);
+  const isUnknown = outcome !== "rejected" || (IS_BROWSER && (isTransient || CUT_OFF_STATUSES.includes(status)));
   const retryAfterMs = Number(retryAfter) * 1000 || 0;
   const error = new (isTransient ? Unavailable : Rejected)(code, detail, status, problem?.refusal);
   return new Failure(error, isUnknown, retryAfterMs, status === 422 && problem?.recorded === true);
+}
+
+/**
+ * Returns whether the cause of an unknown outcome is a lack of access or space.
+ * @param {any} cause
+ */
+export function isCutOff(cause) {
+  return CUT_OFF_STATUSES.includes(cause?.status);
 }
 
 /**

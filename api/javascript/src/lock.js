@@ -5,6 +5,7 @@
 import { checkDuration } from "./arguments.js";
 import { reserveStream } from "./capacity.js";
 import { Conflict, LockLost, Rejected, Unavailable, UnknownOutcome } from "./errors.js";
+import { isCutOff } from "./failure.js";
 import { Lease, RENEW_AFTER } from "./lease.js";
 import { IS_BROWSER, loadNodeModule, makeRandomId, startStopwatch } from "./platform.js";
 import { FIRST_ATTEMPT_MS, Retry } from "./retry.js";
@@ -151,7 +152,7 @@ export class Lock {
       const fence = await this.#lease.create({ signal: round.signal, role: "wait", retry, conditionWaitMs: waitMs });
       if (fence !== undefined) return fence;
     } catch (error) {
-      const isOutage = error instanceof Unavailable || error instanceof UnknownOutcome;
+      const isOutage = error instanceof Unavailable || (error instanceof UnknownOutcome && !isCutOff(error.cause));
       if (!(isOutage || (error instanceof Rejected && error.code === "wrong_cluster"))) throw error;
       this.#outage = error;
     } finally {

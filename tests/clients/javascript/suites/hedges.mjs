@@ -4,7 +4,7 @@ import { equal, parameter, Rejected, rejects, repeat, UnknownOutcome, waitFor } 
 export const rigOptions = { count: 1 };
 const SUCCESS = [200, { index: 1, term: 1, result: 7 }];
 const OMITTED = [200, { index: 1, term: 1, result_omitted: true }];
-const REJECTED = [507, { code: "storage_full", detail: "", outcome: "rejected" }];
+const REJECTED = [413, { code: "too_large", detail: "", outcome: "rejected" }];
 const UNKNOWN = [507, { code: "storage_full", detail: "", outcome: "unknown" }];
 const RECORDED = [422, { code: "invalid_command", detail: "", outcome: "rejected", recorded: true }];
 
@@ -20,13 +20,24 @@ function connectToMock(connect, urls = ["http://127.0.0.1:1", "http://127.0.0.1:
   return { db: connect({ urls, fetch }), attempts, overlap: new Promise((resolve) => (onOverlap = resolve)) };
 }
 
-/** Starts a write, and returns once two of its attempts are open. */
-async function startOverlap(connect, urls) {
-  const { db, attempts, overlap } = connectToMock(connect, urls);
-  const write = db.propose(1, { timeoutMs: 2000 });
-  await Promise.race([write, overlap]);
-  equal([attempts[0].signal.aborted, attempts[0].key], [false, attempts[1].key]);
-  return { db, write, attempts };
+/**
+ * Starts a write, and runs `test` once two of its attempts are open. Only a write with a short timeout has such an overlap, so
+ * it starts again if a busy machine has used up that time.
+ */
+async function runInOverlap(connect, test, urls) {
+  const timeoutMs = 2000;
+  for (let runsLeft = 5; ; runsLeft--) {
+    const { db, attempts, overlap } = connectToMock(connect, urls);
+    const deadline = performance.now() + timeoutMs;
+    const write = db.propose(1, { timeoutMs });
+    try {
+      await Promise.race([write, overlap]);
+      equal([attempts[0].signal.aborted, attempts[0].key], [false, attempts[1].key]);
+      return await test({ db, write, attempts });
+    } catch (error) {
+      if (performance.now() < deadline || runsLeft === 0) throw error;
+    }
+  }
 }
 
 export const tests = {
@@ -51,8 +62,7 @@ export const tests = {
   },
 
   async "the first success ends the other attempt, and its node gets the next call"({ connect }) {
-    await Promise.all([0, 1].map(async (winner) => {
-      const { db, write, attempts } = await startOverlap(connect);
+    await Promise.all([0, 1].map((winner) => runInOverlap(connect, async ({ db, write, attempts }) => {
       attempts[winner].respond(SUCCESS);
       equal([(await write).result, attempts[1 - winner].signal.aborted], [7, true]);
       const read = db.query(1);
@@ -60,20 +70,19 @@ export const tests = {
       attempts[2].respond(SUCCESS);
       await read;
       equal(attempts.map(({ port }) => Number(port)), [1, 2, winner + 1]);
-    }));
+    })));
   },
 
   async "any other response waits for the open attempt"({ connect }) {
-    const respondInOrder = async (first, early, late) => {
-      const { write, attempts } = await startOverlap(connect);
+    const respondInOrder = (first, early, late, verify) => runInOverlap(connect, ({ write, attempts }) => {
       attempts[first].signal.addEventListener("abort", () => setTimeout(() => attempts[1 - first].respond(late)));
       attempts[first].respond(early);
-      return (await write).result;
-    };
+      return verify(write);
+    });
     await Promise.all([0, 1].flatMap((first) => [
-      ...[REJECTED, OMITTED].map(async (early) => equal(await respondInOrder(first, early, SUCCESS), 7)),
-      rejects(respondInOrder(first, REJECTED, UNKNOWN), UnknownOutcome),
-      rejects(respondInOrder(first, REJECTED, REJECTED), Rejected, "storage_full"),
+      ...[REJECTED, OMITTED].map((early) => respondInOrder(first, early, SUCCESS, async (write) => equal((await write).result, 7))),
+      respondInOrder(first, REJECTED, UNKNOWN, (write) => rejects(write, UnknownOutcome)),
+      respondInOrder(first, REJECTED, REJECTED, (write) => rejects(write, Rejected, "too_large")),
     ]));
   },
 
@@ -101,17 +110,19 @@ export const tests = {
   },
 
   async "close ends both attempts at a single URL"({ connect }) {
-    const { db, write, attempts } = await startOverlap(connect, ["http://127.0.0.1:1"]);
-    await db.close();
-    equal(attempts.map(({ signal }) => signal.aborted), [true, true]);
-    await rejects(write, UnknownOutcome);
+    await runInOverlap(connect, async ({ db, write, attempts }) => {
+      await db.close();
+      equal(attempts.map(({ signal }) => signal.aborted), [true, true]);
+      await rejects(write, UnknownOutcome);
+    }, ["http://127.0.0.1:1"]);
   },
 
   async "a recorded rejection of either attempt settles the other"({ connect }) {
     for (const winner of [0, 1]) {
-      const { write, attempts } = await startOverlap(connect);
-      attempts[winner].respond(RECORDED);
-      await rejects(write, Rejected, "invalid_command");
+      await runInOverlap(connect, ({ write, attempts }) => {
+        attempts[winner].respond(RECORDED);
+        return rejects(write, Rejected, "invalid_command");
+      });
     }
   },
 };

@@ -1,5 +1,5 @@
 import { LockLost, Rejected, UnknownOutcome } from "../support.mjs";
-import { check, equal, hold, mustNotRun, rejects, waitFor } from "../support.mjs";
+import { check, equal, hold, IN_BROWSER, mustNotRun, problem, rejects, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1 };
 const LONG = { ttlMs: 600_000 };
@@ -24,6 +24,14 @@ export const tests = {
     await waitFor(async () => new Set((await requests("wait=2500ms")).map(({ body }) => body)).size === 2); // In a browser, it takes over.
     await db.close();
     await closed;
+    await lock.release();
+  },
+
+  async "the loss of access ends a wait"({ db, direct, rig }) {
+    const lock = await hold(direct, "l", LONG);
+    await rig("fault", problem(401, "unauthorized", { match: "POST /v1/propose?wait=2500ms", times: null }));
+    const error = await rejects(db.lock("l", mustNotRun, { signal: AbortSignal.timeout(30_000) }), IN_BROWSER ? UnknownOutcome : Rejected);
+    equal((error.cause ?? error).code, "unauthorized");
     await lock.release();
   },
 

@@ -60,6 +60,18 @@ export const tests = {
     equal(await direct.get("n"), 2);
   },
 
+  async "a resent write is not reported as rejected if access or space has ended meanwhile"({ connect, direct, rig }) {
+    for (const [status, code] of [[401, "unauthorized"], [403, "forbidden"], [507, "storage_full"]]) {
+      const db = connect({ fetch: patientFetch });
+      await db.add(code);
+      await rig("fault", { node: 0, match: "POST /", cut_after: 0 });
+      await rig("fault", problem(status, code, { times: null }));
+      const { cause } = await rejects(db.add(code), UnknownOutcome);
+      equal([cause.code, await direct.get(code)], [code, 2]);
+      await rig("clear");
+    }
+  },
+
   async "a write that never connected is rejected, if the platform reveals that"({ connect, rig, urls }) {
     await rig("kill", { node: 0 });
     const db = connect({ urls: [urls[0]], timeoutMs: 300, fetch: patientFetch });
