@@ -109,9 +109,10 @@ uint64_t memory_limit_etcd_connections(uint64_t limit_bytes, uint64_t machine_by
     return connections < LEAST ? LEAST : connections < MOST ? connections : MOST;
 }
 
-/* Retries get an eighth of the first 512 MiB, and a quarter of the rest. */
+/* Retries get an eighth of the first 512 MiB, and a quarter of the rest. From AMPLE_MIB on, their fixed limits fit beside
+ * the state and the account. */
 uint64_t memory_limit_retry_bytes(uint64_t limit_bytes, uint64_t machine_bytes) {
-    enum { SMALL_MIB = 512, AMPLE_MIB = 2048 };
+    enum { SMALL_MIB = 512, AMPLE_MIB = 3072 };
     uint64_t mib = MIN(limit_bytes, machine_bytes) >> 20;
     uint64_t share_mib = mib <= SMALL_MIB ? mib / 8 : (SMALL_MIB / 8) + ((mib - SMALL_MIB) / 4);
     return mib < AMPLE_MIB ? MAX(share_mib, 1) << 20 : 0;

@@ -368,7 +368,7 @@ static void settle_memory(const struct given *given, struct options *options) {
     const uint64_t machine = memory_limit_machine_bytes();
     const uint64_t limit = memory_limit_share_bytes(memory_limit_bytes(""), machine, options->nodes_per_host,
                                                     host_is_loopback(options->listen.host));
-    const uint64_t queued = MAX(limit / 16, options->limits.command_bytes_max);
+    const uint64_t queued = MAX(MIN(limit, machine) / 16, options->limits.command_bytes_max);
     const uint64_t body = 2 * queued;
     if (given_for(given, "max-queued-bytes")->text == NULL && options->limits.queued_bytes_max > queued) {
         options->limits.queued_bytes_max = queued;

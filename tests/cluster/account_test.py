@@ -12,7 +12,7 @@ sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from growth.checks import MACHINES, MIB  # noqa: E402
 from growth.subject import Subject, encode, encode_keys, start  # noqa: E402
 from growth.wire import Client, Http1  # noqa: E402
-from harness import ClusterTest, wait_for  # noqa: E402
+from harness import LIBRARIES, ClusterTest, wait_for  # noqa: E402
 from permissions.calls import list_calls  # noqa: E402
 
 VALUE, READERS = b"v" * 500000, 60  # The account has 20 MiB.
@@ -64,6 +64,13 @@ class AccountTest(ClusterTest):
                 connection.flush()
             client.wait(lambda: all(call.ended or len(call.body) >= size for call in calls))
             self.assertEqual([str(call) for call in calls if call.has_failed() or len(call.body) < size][:1], [])
+
+    def test_small_machine_needs_no_memory_limit(self):
+        environment = {"LD_PRELOAD": f"{LIBRARIES}/small_memory.so", "SMALL_MEMORY_BYTES": str(128 * MIB)}
+        cluster = self.cluster(1, environment=environment)
+        cluster.start()
+        metrics = cluster.nodes[0].ask("GET", "/metrics").body.decode()
+        self.assertIn(f"\nraftd_client_memory_max_bytes {self.start('hashmap').measure().account_max}\n", metrics)
 
     def test_large_responses_of_hashmap_wait(self):
         subject = self.start("hashmap", clock_percent=20)

@@ -70,11 +70,24 @@ START_TEST(default_connections_of_etcd_shrink_with_the_memory) {
 }
 END_TEST
 
-START_TEST(retries_have_a_budget_below_two_gib) {
+START_TEST(retries_have_a_budget_below_three_gib) {
     const uint64_t mib = UINT64_C(1) << 20;
     ck_assert_uint_eq(memory_limit_retry_bytes(128 * mib, 8192 * mib), 16 * mib);
     ck_assert_uint_eq(memory_limit_retry_bytes(UINT64_MAX, 1024 * mib), 192 * mib);
-    ck_assert_uint_eq(memory_limit_retry_bytes(2048 * mib, UINT64_MAX), 0);
+    ck_assert_uint_eq(memory_limit_retry_bytes(3072 * mib, UINT64_MAX), 0);
+}
+END_TEST
+
+START_TEST(state_account_and_retries_fit_together) {
+    const uint64_t mib = UINT64_C(1) << 20;
+    const uint64_t program_bytes = 32 * mib, ample_retry_bytes = 800 * mib;
+    for (uint64_t memory = 512 * mib; memory <= 8192 * mib; memory += 64 * mib) {
+        const uint64_t retry_bytes = memory_limit_retry_bytes(memory, UINT64_MAX);
+        const uint64_t sum = memory_limit_state_bytes(memory, UINT64_MAX) +
+                             memory_limit_account_bytes(memory, UINT64_MAX, 64 * mib) +
+                             (retry_bytes != 0 ? retry_bytes : ample_retry_bytes);
+        ck_assert_uint_le(program_bytes + sum, memory);
+    }
 }
 END_TEST
 
@@ -94,7 +107,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, lowest_limit_of_group_and_ancestors_applies);
     tcase_add_test(tcase, default_quota_is_two_fifths_of_the_lower_memory_after_the_program);
     tcase_add_test(tcase, default_connections_of_etcd_shrink_with_the_memory);
-    tcase_add_test(tcase, retries_have_a_budget_below_two_gib);
+    tcase_add_test(tcase, retries_have_a_budget_below_three_gib);
+    tcase_add_test(tcase, state_account_and_retries_fit_together);
     tcase_add_test(tcase, account_follows_the_memory_and_has_space_for_the_largest_request);
     tcase_add_test(tcase, a_container_sees_its_own_group_as_the_root);
 }
