@@ -102,11 +102,14 @@ static int extract_database(struct save *save, const char *path) {
         size_t size;
         close(save->file);
         unlink(save->temporary); /* `backup` keeps it readable. */
-        save->file = open(save->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+        save->file = open(save->temporary, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
         save->error = save->file < 0 ? errno : 0;
         save->written = save->total = 0;
         while (save->error == 0 && (size = snapshot_file_read(backup, SNAPSHOT_STATE, bytes, sizeof bytes)) > 0) {
             (void)put(save, bytes, size);
+        }
+        if (save->error == 0 && !sqlite_file_clear_free_pages(save->file)) {
+            save->error = errno;
         }
     }
     snapshot_file_close(backup);

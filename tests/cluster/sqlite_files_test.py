@@ -48,6 +48,17 @@ class FileTest(SqliteTest):
             self.ctl("snapshot", "export", self.folder / "out.db")
             self.assertEqual(dump(self.folder / "out.db"), dump(self.create(f"{number}.db", change)))
 
+    def test_an_export_lacks_the_rows_of_a_dropped_table(self):
+        secrets = ("CREATE TABLE s (v); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000) "
+                   "INSERT INTO s SELECT printf('secret %0200d', i) FROM n;")
+        for size in (512, 65536):
+            path = self.create(f"{size}.db", f"PRAGMA page_size={size};" + ROWS + secrets)
+            self.begin(path)
+            self.ctl("sql", "DROP TABLE s")
+            self.ctl("snapshot", "export", self.folder / "out.db")
+            self.assertEqual((self.folder / "out.db").read_bytes().count(b"secret"), 0)
+            self.assertEqual(dump(self.folder / "out.db"), dump(self.create(f"{size}.db", "DROP TABLE s")))
+
     def test_rows_in_a_journal_are_not_lost(self):
         database = self.connect("wal.db")
         database.executescript("PRAGMA journal_mode=WAL;" + ROWS)
