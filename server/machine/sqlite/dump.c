@@ -113,6 +113,12 @@ bool dump_run_next(struct connection *connection, const char **sql, struct text 
     if (SKIP_WORDS(&token, "INSERT", "INTO") || SKIP_WORDS(&token, "INSERT", "OR", "IGNORE", "INTO")) {
         return run_insert(connection, sql, token, result, why);
     }
+    /* The table outlives the last one with AUTOINCREMENT. The dump of an older shell then empties it, but creates none. */
+    if (SKIP_WORDS(&token, "DELETE", "FROM")) {
+        return (!token_is_name(token, "sqlite_sequence") ||
+                create_internal_table(connection, find_definition(token), why)) &&
+               statement_run_next(connection, sql, result, why);
+    }
     if (SKIP_WORDS(&token, "CREATE", "TABLE")) {
         (void)SKIP_WORDS(&token, "IF", "NOT", "EXISTS");
         const char *definition = find_definition(token);

@@ -215,6 +215,7 @@ static const char *const dumped[][2] = {
     {"CREATE TABLE IF NOT EXISTS sqlite_sequence(name,seq); INSERT INTO sqlite_sequence VALUES ('t', 8);"
      "CREATE TABLE t (a INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t DEFAULT VALUES RETURNING a",
      "[[9]]"},
+    {"DELETE FROM sqlite_sequence; SELECT count(*) FROM sqlite_sequence", "[[0]]"},
     {"CREATE TABLE sqlite_stat1(other); CREATE TABLE sqlite_stat4(a); INSERT OR IGNORE INTO 'sqlite_stat4'(a) VALUES (';');"
      "SELECT sql FROM sqlite_schema WHERE name GLOB 'sqlite_s*'",
      "[[\"CREATE TABLE sqlite_stat1(tbl,idx,stat)\"]]"},
