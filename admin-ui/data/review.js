@@ -4,7 +4,7 @@ import { curlCommand } from "../curl.js";
 import { make } from "../dom.js";
 import { duration, plural } from "../format.js";
 import { makeButton, makeCommand, showDialog } from "../parts.js";
-import { queryObject, runWrite } from "./client.js";
+import { isInDoubt, queryObject, runWrite } from "./client.js";
 import { isSecret } from "./kubernetes.js";
 import { coverIf, makeNote, showExactDifference } from "./show.js";
 
@@ -204,15 +204,14 @@ export async function reviewFolderDeletion(store, prefix) {
         const words = make("p", {}, `This deletes ${plural(count, "key")}, including those in subfolders.`);
         const plan = [words, ...describeRevertibility(store, facts), showCommand(request)];
         dialog.body.replaceChildren(...notes, ...(count > 0 ? plan : [make("p", {}, "The folder has no keys.")]));
-        let isSent = false;
         const write = async () => {
-            // A retry counts no keys, because the first attempt may have deleted them.
-            const now = isSent ? facts : await inspectFolder(store, prefix);
+            const now = await inspectFolder(store, prefix);
             if (now.count !== count || now.expiring > facts.expiring || (facts.revertible && !now.revertible)) {
-                return askAgain(now);
+                if (!isInDoubt(request)) return askAgain(now);
+                const note = makeNote("warn", "The folder has changed, perhaps through the first attempt.");
+                if (now.count > 0) return show(now, note); // Otherwise the retry only fetches the result of that attempt.
             }
             if (!dialog.node.open) return;
-            isSent = true;
             const result = await runWrite(request);
             if (result === null) return askAgain(await inspectFolder(store, prefix));
             if (result.isOmitted) throw new Error("The node has not kept the result. Cancel, and check the folder.");

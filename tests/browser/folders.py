@@ -17,6 +17,16 @@ window.fetch = async (path, how) => {
 };
 """
 
+# Fails the page's next write before it reaches the node.
+LOSE_NEXT_WRITE = """
+const real = fetch;
+window.fetch = async (path, how) => {
+    if (!how.headers["Idempotency-Key"]) return real(path, how);
+    window.fetch = real;
+    throw new TypeError();
+};
+"""
+
 # Rejects the page's second write, as a node at its quota does.
 REJECT_SECOND_WRITE = """
 const real = fetch, problem = { title: "The state is full", outcome: "rejected" };
@@ -81,6 +91,22 @@ class HashmapFolders(DataCase):
         self.wait_for_words("#data .result-words", "Imported 300 keys.")
 
 
+class RetriedDeletions(DataCase):
+    def test_retry_checks_the_folder_again(self) -> None:
+        self.propose({"op": "put", "key": "shop/a", "value": 1})
+        self.open_data("/shop/")
+        self.press("Delete folder")
+        self.wait_for_words("dialog[open]", "Delete 1 key")
+        self.browser.run(LOSE_NEXT_WRITE)
+        self.press("Delete 1 key")
+        self.wait_for_words("dialog[open]", "may have been applied")
+        self.propose({"op": "set", "key": "shop/a", "value": 2, "ttl_ms": 600_000})
+        self.press("Delete 1 key")
+        self.wait_for_words("dialog[open]", "The folder has changed, perhaps through the first attempt.")
+        self.wait_for_words("dialog[open]", "1 key has a TTL, and would not come back.")
+        self.assertEqual(b"2", self.read("shop/a"))
+
+
 class EtcdFolders(HashmapFolders):
     machine = "etcd"
 
@@ -121,4 +147,4 @@ class FailedImports(DataCase):
         self.wait_for_words("#data .result-words", "only 2 of 3 keys. It has left out 1 key")
 
 
-CASES = [HashmapFolders, EtcdFolders, FailedImports]
+CASES = [HashmapFolders, RetriedDeletions, EtcdFolders, FailedImports]
