@@ -1,13 +1,16 @@
 # One node of a cluster on several hosts: the same file on each, and a file .env beside it with the settings of that host.
 #
-#     ID=1                                                                                      # another one on each host
-#     CLUSTER=1=https://10.0.0.1:8001,2=https://10.0.0.2:8001,3=https://10.0.0.3:8001           # the same on all
-#     RAFTD_MACHINE=etcd                                                                        # optional: any variable of x-options
+#     ID=1                                     # another one on each host
+#     RAFTD_ADVERTISE=https://10.0.0.1:8001    # this host
+#     RAFTD_JOIN=https://10.0.0.2:8001         # the next host
+#     RAFTD_MACHINE=etcd                       # optional: any variable of x-options
 #
 # The folder secrets/ beside this file has the files tokens, node.pem, node.key and trusted.pem of the host's bundle, which user 8001 can read
 # (docs/containers.md#three-hosts). The folder is mounted, not the files: a container does not see when a mounted file is replaced.
 #
-#     docker compose up -d
+# With these settings, an empty node waits. Only the start that creates the cluster gets its list, on each host:
+#
+#     RAFTD_JOIN= RAFTD_CLUSTER=1=https://10.0.0.1:8001,2=https://10.0.0.2:8001,3=https://10.0.0.3:8001 docker compose up -d
 
 # Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
 # `make docs` writes the list.
@@ -23,9 +26,10 @@ services:
   raftd:
     image: raftd:${VERSION:-latest}
     pull_policy: never # Built on each host by `make image`, or brought there with `docker save` and `docker load`.
-    command: --id ${ID:?another one on each host} --listen 0.0.0.0:8001 --cluster ${CLUSTER:?all nodes, the same list on each host}
+    command: --id ${ID:?another one on each host} --listen 0.0.0.0:8001 --advertise ${RAFTD_ADVERTISE:?the URL of this host, as in docs/containers.md}
     environment:
       <<: *options
+      RAFTD_CLUSTER: # Not for .env: hosts that have all lost their volumes would create an empty cluster.
       RAFTD_TOKEN_FILE: /secrets/tokens
       RAFTD_BACKUP_DIR: /backups
       # To run without TLS, .env sets these three to nothing, and has RAFTD_INSECURE=true.

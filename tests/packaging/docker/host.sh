@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The compose file for several hosts, on one of them, as docs/containers.md describes: a bundle in a mounted folder, an option in .env, status
-# and a backup by `exec`, a revoked token, and the way without TLS.
+# and a backup by `exec`, a revoked token, a lost volume, and the way without TLS.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 host=$(mktemp -d)
@@ -21,7 +21,10 @@ mkdir -m 700 "$host/folder"
 (bundler=$PWD/server/package/raftd-bundle && cd "$host/folder" && "$bundler" 127.0.0.1 127.0.0.2 >"$log" 2>&1) || fail "raftd-bundle makes a bundle"
 cd "$host"
 cp folder/127.0.0.1.bundle .
-printf 'ID=1\nCLUSTER=1=https://127.0.0.1:8001\nRAFTD_MACHINE=etcd\n' >.env
+# The page's cluster has only this host here.
+sed -E 's/,2=[^ ]*//; s/10\.0\.0\./127.0.0./g' "$page" >page.md
+page=$host/page.md
+{ sed -n '/^ID=1/,/^```/{/^```/!s/ *#.*//p}' "$page" && echo RAFTD_MACHINE=etcd; } >.env
 RAFTCTL_TOKEN=$(cat folder/admin.token)
 export RAFTCTL_TOKEN CURL_CA_BUNDLE=$host/folder/trusted.pem
 from_page one-top-level
@@ -46,12 +49,19 @@ until_true 20 "a token works" reader_gets 200
 sed -i '/^read /d' secrets/tokens # sed renames a new file over the old one.
 until_true 20 "a revoked token stops working" reader_gets 401
 
-"${compose[@]}" down --volumes >"$log" 2>&1 || fail "the container is removed"
-printf 'ID=1\nCLUSTER=1=http://127.0.0.1:8001,2=http://raftd:8002\n' >.env
+run_compose down --volumes
+run_compose up -d
+is_waiting() {
+    "${compose[@]}" logs | grep 'which joins'
+}
+until_true 60 "after the loss of all volumes, it creates no cluster" is_waiting
+
+run_compose down --volumes
+printf 'ID=1\nRAFTD_ADVERTISE=http://127.0.0.1:8001\nRAFTD_JOIN=http://raftd:8002\n' >.env
 ! "${compose[@]}" run --rm raftd >"$log" 2>&1 || fail "it does not start with plain URLs"
 grep -q 'has no TLS.*RAFTD_INSECURE' "$log" || fail "it names the ways on"
 check "it does not start with plain URLs, and names the ways on"
-sed -i 's/,2=.*//' .env
+sed -i '/^RAFTD_JOIN=/d' .env
 sed -n '/^RAFTD_INSECURE=/,/^RAFTD_TLS_CA=/p' "$page" >>.env
 "${compose[@]}" up -d >"$log" 2>&1 || fail "it starts with the page's lines"
 until_true 60 "with the page's lines, it serves without TLS" curl -sf -m 10 http://127.0.0.1:8001/readyz
