@@ -459,13 +459,18 @@ void token_lines_clear(struct token_lines *lines) {
     clear_list(&lines->certificates);
 }
 
-void token_lines_keep_peers(struct token_lines *lines) {
-    struct token_list peers = {};
+void token_lines_inherit_peers(struct token_lines *lines, const struct token_lines *previous) {
     for (size_t i = 0; i < lines->secrets.count; i++) {
         if (lines->secrets.tokens[i].role == TOKENS_PEER) {
-            *append_token(&peers) = lines->secrets.tokens[i];
+            return;
         }
     }
-    token_lines_clear(lines);
-    lines->secrets = peers;
+    for (size_t i = 0; i < previous->secrets.count; i++) {
+        const struct token *token = &previous->secrets.tokens[i];
+        if (token->role == TOKENS_PEER && token_lines_find(&lines->secrets, json_span_of(token->text)) == nullptr) {
+            struct token *copy = append_token(&lines->secrets);
+            *copy = *token;
+            copy->is_inherited = true;
+        }
+    }
 }

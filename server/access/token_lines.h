@@ -11,6 +11,7 @@ struct token {
     const struct prefixes *interned; /* A copy of `prefixes` that lasts until tokens_close. Equal lists share one. */
     struct token_hash hash;          /* Of the secret, or of "certificate NAME". */
     struct token_hash line_hash;     /* Also covers the role. Its revocation alone means that the role has changed. */
+    bool is_inherited;               /* A peer token of an earlier file; see token_lines_inherit_peers. */
     bool is_shut_out;                /* A peer token that this node rejects; see tokens_follow_revocations. */
     uint64_t held_until_ms;          /* A peer token that was revoked is not sent again before this time. */
     unsigned line;                   /* Line number in the file, from 1. */
@@ -36,8 +37,8 @@ struct token_lines {
 bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t size, const char *path,
                       struct tokens_message *out_message);
 void token_lines_clear(struct token_lines *lines);
-/* Removes all lines but those with the role `peer`. */
-void token_lines_keep_peers(struct token_lines *lines);
+/* Copies the lines with the role `peer` from `previous`, unless `lines` has one. */
+void token_lines_inherit_peers(struct token_lines *lines, const struct token_lines *previous);
 /* Returns the line with this token or name, or NULL. It does not take constant time. */
 const struct token *token_lines_find(const struct token_list *list, struct json_span text);
 

@@ -66,6 +66,9 @@ static const struct token *find_peer(const struct tokens *tokens, uint64_t now_m
 
 /* Replaces the present lines, and takes ownership of the new ones. */
 static void install_lines(struct tokens *tokens, struct token_lines *lines) {
+    if (tokens->is_file_invalid) { /* The mistake may be in the peer line, and must not cut the node off. */
+        token_lines_inherit_peers(lines, &tokens->lines);
+    }
     intern_list(tokens, &lines->secrets);
     intern_list(tokens, &lines->certificates);
     token_lines_clear(&tokens->lines);
@@ -76,12 +79,9 @@ static void install_lines(struct tokens *tokens, struct token_lines *lines) {
 }
 
 static void make_unusable(struct tokens *tokens) {
-    struct token_lines lines = tokens->lines;
-    tokens->lines = (struct token_lines){};
-    token_lines_keep_peers(&lines);
     tokens->is_file_invalid = true;
     tokens->is_unusable = true;
-    install_lines(tokens, &lines);
+    install_lines(tokens, &(struct token_lines){});
 }
 
 /* -- Opening and reloading -- */
@@ -97,12 +97,7 @@ bool tokens_load(struct tokens *tokens, const char *bytes, size_t size, struct t
     struct token_lines lines;
     tokens->is_file_invalid = !token_lines_read(&lines, bytes, size, tokens->path, out_message);
     tokens->is_unusable = token_lines_count(&lines) == 0;
-    if (tokens->is_unusable) {
-        token_lines_clear(&lines);
-        make_unusable(tokens);
-    } else {
-        install_lines(tokens, &lines);
-    }
+    install_lines(tokens, &lines);
     return !tokens->is_file_invalid;
 }
 

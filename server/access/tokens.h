@@ -13,8 +13,8 @@
  * (certificate_identity.h).
  *
  * The file is reloaded once two polls have read the same new bytes. An invalid line then grants nothing. A file that cannot
- * be read, or has no valid line, is *unusable*: only the previous peer tokens stay, so that the node keeps replicating.
- * No token is ever printed.
+ * be read, or has no valid line, is *unusable*. If either leaves no peer token, the previous ones stay, so that the node
+ * keeps replicating. No token is ever printed.
  *
  * Not thread-safe. Sizes are in bytes. */
 #ifndef RAFTD_TOKENS_H

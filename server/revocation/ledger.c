@@ -84,6 +84,9 @@ static struct ledger list_hashes(const struct token_lines *lines) {
     struct ledger file = {};
     for (size_t i = 0; i < token_lines_count(lines); i++) {
         const struct token *token = token_lines_get(lines, i);
+        if (token->is_inherited) { /* A file that is cut short before its peer line must revoke nothing. */
+            continue;
+        }
         const enum ledger_kind kind = token->role == TOKENS_PEER ? LEDGER_PEER : LEDGER_TOKEN;
         append_record(&file, (struct ledger_record){.hash = token->hash, .kind = kind});
         append_record(&file, (struct ledger_record){.hash = token->line_hash, .kind = LEDGER_LINE});

@@ -93,6 +93,17 @@ class TokenFileTest(ClusterTest):
         expect_status(nodes, 401)
         self.assertEqual(get_status(nodes[0], ADMIN), 200)
 
+    def test_a_mistake_in_the_peer_line_cuts_no_node_off_and_revokes_nothing(self):
+        nodes = self.start_cluster().nodes
+        for node in nodes:
+            put_tokens(node.token_file, WITHOUT_SHOP.replace("peer ", "per "))
+        wait_for(lambda: all("1 invalid line" in node.log() for node in nodes), "all nodes have the file")
+        expect_status(nodes, 401)
+        self.assertEqual([node.ask("PUT", "/v1/kv/a", "1").status for node in nodes], [200] * 3)
+        self.assertNotIn(b'"token"', nodes[0].ask("GET", "/v1/log").body)
+        change_file(nodes[:1], WITHOUT_SHOP.replace(PEER, NEW_PEER))
+        self.assertEqual(get_status(nodes[0], PEER, "/raft/v1/status"), 401)
+
     def test_a_node_with_an_empty_file_rejects_clients_replicates_and_revokes_nothing(self):
         cluster = self.start_cluster()
         leader, (empty, other) = cluster.leader(), cluster.followers()
