@@ -213,7 +213,8 @@ static bool find_revocable(const struct request *request, struct token_hash *out
         }
     }
     return token_table_find_id(node_get_tokens(request->api->node), id.bytes, out_hash) ||
-           problem_reject(out_problem, PROBLEM_NOT_FOUND, "no token has this ID; GET /v1/tokens lists the IDs");
+           problem_reject(out_problem, PROBLEM_NOT_FOUND,
+                          "no token has this ID in the cluster or in this node's file; GET /v1/tokens lists the IDs");
 }
 
 /* The revocation is committed, so it succeeds even if this node has not applied it in time. */

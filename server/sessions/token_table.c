@@ -127,14 +127,13 @@ const struct issued_token *token_table_next(const struct token_table *table, con
     return pair != nullptr ? pair_head(pair) : nullptr;
 }
 
-/* A final revocation is the first of its hash. */
 bool token_table_find_id(const struct token_table *table, const unsigned char id[TOKEN_ID_SIZE],
                          struct token_hash *out_hash) {
     const struct issued_token *token =
         match_prefix(seek_in_bucket(&table->issued, id, TOKEN_ID_SIZE, false), id, TOKEN_ID_SIZE);
     const struct token_revocation *revocation =
         match_prefix(seek_in_bucket(&table->revoked, id, TOKEN_ID_SIZE, false), id, TOKEN_ID_SIZE);
-    if (token == nullptr && (revocation == nullptr || revocation->incarnation[0] != '\0')) {
+    if (token == nullptr && revocation == nullptr) {
         return false;
     }
     *out_hash = token != nullptr ? token->hash : revocation->hash;

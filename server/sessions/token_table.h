@@ -38,7 +38,7 @@ struct token_revocation {
 const struct issued_token *token_table_find(const struct token_table *table, const struct token_hash *hash);
 /* Returns the token after `previous` in the order of hashes, the first for nullptr, and nullptr after the last. */
 const struct issued_token *token_table_next(const struct token_table *table, const struct issued_token *previous);
-/* Finds the hash of an issued or finally revoked token by its ID. Returns false if there is none. */
+/* Finds the hash of an issued or revoked token by its ID. Returns false if there is none. */
 bool token_table_find_id(const struct token_table *table, const unsigned char id[TOKEN_ID_SIZE],
                          struct token_hash *out_hash);
 size_t token_table_count(const struct token_table *table);

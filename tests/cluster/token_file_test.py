@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 import unittest
 
-from credentials import bearer, put_tokens
+from credentials import bearer, put_tokens, token_id
 from harness import RAFTD, ClusterTest, run_raftd, wait_for
 from token_writer import Writer
 
@@ -54,6 +54,14 @@ class TokenFileTest(ClusterTest):
         self.assertEqual(get_status(nodes[0]), 401)
         change_file(nodes[1:2], WITH_SHOP)
         expect_status(nodes, 200)
+
+    def test_a_token_that_has_left_the_file_can_be_revoked_finally(self):
+        node, = self.start_cluster(count=1).nodes
+        change_file([node], WITHOUT_SHOP)
+        self.assertEqual(node.ask("DELETE", f"/v1/tokens/{token_id(SHOP)}").status, 200)
+        change_file([node], WITH_SHOP)
+        wait_for(lambda: node.ask("GET", "/v1/log").body.count(b'"withdraw"') == 2, "the node withdraws its own revocations")
+        expect_status([node], 401)
 
     def test_a_line_that_leaves_between_starts_is_revoked_once_there_is_a_majority(self):
         cluster = self.start_cluster()

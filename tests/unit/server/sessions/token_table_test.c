@@ -174,7 +174,7 @@ START_TEST(line_is_revoked_until_all_members_withdraw_their_newest_revocations) 
     const raft_index first = revoke_line(1, FIRST);
     withdraw(1, second);
     withdraw(1, outdated);
-    ck_assert(is_revoked(1) && !is_revoked(2) && !has_id(1));
+    ck_assert(is_revoked(1) && !is_revoked(2) && has_id(1));
     withdraw(1, first);
     ck_assert(!is_revoked(1));
 }
