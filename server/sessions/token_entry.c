@@ -26,13 +26,12 @@ bool token_entry_is_valid(const struct token_entry *entry) {
                entry->expires_ms <= RAFT_NUMBER_MAX && entry->ttl_ms <= RAFT_NUMBER_MAX &&
                (entry->expires_ms == 0) == (entry->ttl_ms == 0);
     case TOKEN_ENTRY_REVOKE:
+    case TOKEN_ENTRY_EXPIRE:
         return true;
     case TOKEN_ENTRY_REVOKE_LINE:
         return strspn(entry->incarnation, hex_digits) == TOKEN_INCARNATION_SIZE;
     case TOKEN_ENTRY_WITHDRAW:
         return entry->index > 0 && entry->index <= RAFT_NUMBER_MAX;
-    case TOKEN_ENTRY_EXPIRE:
-        return entry->utc_ms > 0 && entry->utc_ms <= RAFT_NUMBER_MAX;
     }
     return false;
 }
@@ -63,15 +62,13 @@ static void write_entry(const struct token_entry *entry, bool is_public, struct 
         json_write_optional_uint64(writer, "ttl_ms", entry->ttl_ms);
         break;
     case TOKEN_ENTRY_REVOKE:
+    case TOKEN_ENTRY_EXPIRE:
         break;
     case TOKEN_ENTRY_REVOKE_LINE:
         json_write_member_text(writer, "incarnation", entry->incarnation);
         break;
     case TOKEN_ENTRY_WITHDRAW:
         json_write_member_uint64(writer, "index", entry->index);
-        break;
-    case TOKEN_ENTRY_EXPIRE:
-        json_write_member_uint64(writer, "utc_ms", entry->utc_ms);
         break;
     }
     json_write_object_end(writer);
@@ -125,7 +122,6 @@ bool token_entry_read(struct json_span text, struct token_entry *out_entry) {
     (void)json_member_uint64(object, "expires_ms", RAFT_NUMBER_MAX, &out_entry->expires_ms);
     (void)json_member_uint64(object, "ttl_ms", RAFT_NUMBER_MAX, &out_entry->ttl_ms);
     (void)json_member_uint64(object, "index", RAFT_NUMBER_MAX, &out_entry->index);
-    (void)json_member_uint64(object, "utc_ms", RAFT_NUMBER_MAX, &out_entry->utc_ms);
     if (!token_entry_is_valid(out_entry)) {
         return false;
     }

@@ -5,12 +5,12 @@
  *     {"token":"revoke","hash":H}
  *     {"token":"revoke_line","hash":H,"incarnation":"..."}
  *     {"token":"withdraw","hash":H,"index":N}
- *     {"token":"expire","utc_ms":N}
+ *     {"token":"expire"}
  *
  * "revoke" is final, and removes the issued token. "revoke_line" acts on behalf of one member, named by its instance ID.
  * "withdraw" removes the revocation at that index, so a delayed withdrawal misses a newer one. A restore or a recovery
  * keeps the revocations of members that are gone, and any member whose file gains the line withdraws them. "expire" removes
- * the tokens that have expired both by the leader's time of day and by cluster time.
+ * the tokens whose lifetime has passed in cluster time, so a wrong time of day neither removes a token nor keeps it.
  *
  * A token that never expires has neither "expires_ms" nor "ttl_ms". */
 #ifndef RAFTD_TOKEN_ENTRY_H
@@ -47,7 +47,6 @@ struct token_entry {
     uint64_t ttl_ms;                              /* ISSUE: its lifetime; 0 exactly if `expires_ms` is. */
     char incarnation[TOKEN_INCARNATION_SIZE + 1]; /* REVOKE_LINE: the member's instance ID. */
     uint64_t index;                               /* WITHDRAW: the log index of the revocation. */
-    uint64_t utc_ms;                              /* EXPIRE: the leader's time of day. */
 };
 
 /* Returns true if the members that the entry's kind has are within their ranges. */

@@ -162,14 +162,13 @@ raft_index token_table_get_last_revocation(const struct token_table *table) {
     return table->last_revocation;
 }
 
-/* Both clocks must agree. A leader whose time of day is wrong would otherwise destroy valid tokens. */
-static bool is_expired(const struct issued_token *token, uint64_t utc_ms, uint64_t time_ms) {
-    return token->expires_ms != 0 && token->expires_ms <= utc_ms && token->keep_ms <= time_ms;
+static bool is_expired(const struct issued_token *token, uint64_t time_ms) {
+    return token->keep_ms != 0 && token->keep_ms <= time_ms;
 }
 
-bool token_table_has_expired(const struct token_table *table, uint64_t utc_ms, uint64_t time_ms) {
+bool token_table_has_expired(const struct token_table *table, uint64_t time_ms) {
     const struct pair *pair = token_map_next(&table->issued, nullptr);
-    while (pair != nullptr && !is_expired(pair_head(pair), utc_ms, time_ms)) {
+    while (pair != nullptr && !is_expired(pair_head(pair), time_ms)) {
         pair = token_map_next(&table->issued, pair);
     }
     return pair != nullptr;
@@ -261,12 +260,12 @@ static void apply_withdraw(struct token_table *table, const struct token_entry *
     }
 }
 
-static void apply_expire(struct token_table *table, uint64_t utc_ms, uint64_t time_ms) {
+static void apply_expire(struct token_table *table, uint64_t time_ms) {
     const struct pair *next = token_map_next(&table->issued, nullptr);
     while (next != nullptr) {
         const struct issued_token *token = pair_head(next);
         next = token_map_next(&table->issued, next);
-        if (is_expired(token, utc_ms, time_ms)) {
+        if (is_expired(token, time_ms)) {
             remove_key(&table->issued, make_key(&token->hash, ""));
         }
     }
@@ -286,7 +285,7 @@ bool token_table_apply(struct token_table *table, const struct token_entry *entr
         apply_withdraw(table, entry);
         break;
     case TOKEN_ENTRY_EXPIRE:
-        apply_expire(table, entry->utc_ms, time_ms);
+        apply_expire(table, time_ms);
         break;
     }
     return true;

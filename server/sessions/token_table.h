@@ -51,8 +51,8 @@ size_t token_table_count_revocations(const struct token_table *table);
 /* Returns the index of the last applied entry that revokes, even if it changed nothing; 0 if there is none. */
 raft_index token_table_get_last_revocation(const struct token_table *table);
 
-/* Returns true if an entry TOKEN_ENTRY_EXPIRE with these times would remove a token. Takes linear time. */
-bool token_table_has_expired(const struct token_table *table, uint64_t utc_ms, uint64_t time_ms);
+/* Returns true if an entry TOKEN_ENTRY_EXPIRE at this cluster time would remove a token. Takes linear time. */
+bool token_table_has_expired(const struct token_table *table, uint64_t time_ms);
 
 /* Applies the entry at `index`, whose cluster time is `time_ms`. A repeated entry succeeds. Returns false if a limit
  * rejects the entry. */

@@ -40,7 +40,6 @@ static void apply_drawn_entries(struct token_table *table, uint64_t seed) {
         entry.hash.bytes[0] = (unsigned char)(draw(&seed) % 4);
         entry.expires_ms = entry.ttl_ms = draw(&seed) % 2;
         entry.index = index++;
-        entry.utc_ms = index;
         ck_assert(token_table_apply(table, &entry, index, index));
     }
 }

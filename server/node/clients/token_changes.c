@@ -128,10 +128,9 @@ static void remove_expired(struct node *node) {
     }
     changes->expiry_ms = node->now_ms + TOKEN_CHANGES_EXPIRY_MS;
     node_wake(node, changes->expiry_ms);
-    const struct token_entry entry = {.kind = TOKEN_ENTRY_EXPIRE, .utc_ms = node->io.utc_ms(node->io.clock_context)};
-    if (token_entry_is_valid(&entry) && token_table_has_expired(table, entry.utc_ms, cluster_clock_now(&node->clock))) {
+    if (token_table_has_expired(table, cluster_clock_now(&node->clock))) {
         struct json_writer text = {};
-        token_entry_write(&entry, &text);
+        token_entry_write(&(struct token_entry){.kind = TOKEN_ENTRY_EXPIRE}, &text);
         (void)cluster_time_propose(node, RAFT_SESSION, (struct json_span){text.data, text.size});
         json_writer_discard(&text);
     }

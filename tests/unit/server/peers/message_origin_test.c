@@ -75,7 +75,7 @@ END_TEST
 
 START_TEST(token_entry_is_forwarded_only_alone_and_not_as_an_expiry) {
     static const char revocation[] = "{\"token\":\"revoke\",\"hash\":\"" ONE TWO "\"}";
-    const char *first = _i == 1 ? "{\"token\":\"expire\",\"utc_ms\":9}" : _i == 2 ? "{\"level\":8}" : revocation;
+    const char *first = _i == 1 ? "{\"token\":\"expire\"}" : _i == 2 ? "{\"level\":8}" : revocation;
     const struct message_propose propose = {.term = 7,
                                             .unchecked_from = 12,
                                             .count = _i == 3 ? 2 : 1,

@@ -106,7 +106,7 @@ START_TEST(entries_have_exact_texts_and_public_ones_no_hash) {
         {"{\"token\":\"revoke_line\"," HASH ",\"incarnation\":\"" FIRST "\"}",
          "{\"token\":\"revoke_line\",\"incarnation\":\"" FIRST "\"}"},
         {"{\"token\":\"withdraw\"," HASH ",\"index\":5}", "{\"token\":\"withdraw\",\"index\":5}"},
-        {"{\"token\":\"expire\",\"utc_ms\":9}", "{\"token\":\"expire\",\"utc_ms\":9}"}};
+        {"{\"token\":\"expire\"}", "{\"token\":\"expire\"}"}};
     struct token_entry entry;
     struct json_writer shown = {};
     ck_assert(token_entry_read(json_span_of(rows[_i][0]), &entry));
@@ -191,14 +191,14 @@ START_TEST(only_revocations_of_issued_tokens_are_dropped) {
 }
 END_TEST
 
-START_TEST(token_leaves_once_both_clocks_have_passed_its_expiry) {
+START_TEST(token_leaves_once_its_lifetime_has_passed) {
     ck_assert(issue(0));
     for (uint64_t i = 1; i <= 9000; i++) {
         ck_assert(apply((struct token_entry){.kind = TOKEN_ENTRY_ISSUE, .role = "read", .expires_ms = 50, .ttl_ms = 7}, i));
     }
-    ck_assert(!token_table_has_expired(table, 49, 9999) && !token_table_has_expired(table, 9999, 1006));
-    ck_assert(token_table_has_expired(table, 50, 1007));
-    const struct token_entry entry = {.kind = TOKEN_ENTRY_EXPIRE, .utc_ms = 50};
+    ck_assert(!token_table_has_expired(table, 1006));
+    ck_assert(token_table_has_expired(table, 1007));
+    const struct token_entry entry = {.kind = TOKEN_ENTRY_EXPIRE};
     ck_assert(token_table_apply(table, &entry, ++last_index, 1006) && token_table_count(table) == 9001);
     ck_assert(token_table_apply(table, &entry, ++last_index, 1007) && token_table_count(table) == 1 && find(0) != nullptr);
 }
@@ -279,7 +279,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, final_revocation_survives_a_late_issue_and_a_withdrawal);
     tcase_add_test(tcase, line_is_revoked_until_all_members_withdraw_their_newest_revocations);
     tcase_add_test(tcase, only_revocations_of_issued_tokens_are_dropped);
-    tcase_add_test(tcase, token_leaves_once_both_clocks_have_passed_its_expiry);
+    tcase_add_test(tcase, token_leaves_once_its_lifetime_has_passed);
     tcase_add_test(tcase, snapshot_without_tokens_keeps_the_previous_version);
     tcase_add_test(tcase, snapshot_has_the_documented_bytes);
     tcase_add_test(tcase, frozen_table_ignores_later_changes);

@@ -142,6 +142,16 @@ START_TEST(expired_token_leaves_but_not_for_a_wrong_clock) {
 }
 END_TEST
 
+START_TEST(token_from_a_node_whose_clock_is_ahead_leaves_after_its_lifetime) {
+    form();
+    cluster->members[follower].utc_shift_ms = 86'400'000;
+    client_await(tokens_issue(cluster, follower, &ISSUED_TOKEN, member_utc_ms(&cluster->members[follower]) + 5000));
+    assert_everywhere(&ISSUED_TOKEN, NODE_CREDENTIAL_VALID);
+    cluster_run(cluster, 5000 + TOKEN_CHANGES_EXPIRY_MS);
+    assert_everywhere(&ISSUED_TOKEN, NODE_CREDENTIAL_UNKNOWN);
+}
+END_TEST
+
 START_TEST(members_revocation_passes_to_the_others_when_it_leaves) {
     form();
     struct token_entry entry = {.kind = TOKEN_ENTRY_REVOKE_LINE, .hash = FILE_TOKEN.line};
@@ -331,6 +341,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, older_member_keeps_tokens_out_of_the_log);
     tcase_add_test(tcase, full_disks_and_the_quota_stop_no_change);
     tcase_add_test(tcase, expired_token_leaves_but_not_for_a_wrong_clock);
+    tcase_add_test(tcase, token_from_a_node_whose_clock_is_ahead_leaves_after_its_lifetime);
     tcase_add_test(tcase, members_revocation_passes_to_the_others_when_it_leaves);
     tcase_add_test(tcase, snapshot_carries_the_table_to_a_follower_and_over_a_restart);
     tcase_add_test(tcase, snapshot_with_a_revocation_of_a_later_index_is_rejected);
