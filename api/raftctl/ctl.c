@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 int ctl_error(int code, const char *format, ...) {
     va_list arguments;
@@ -32,6 +33,19 @@ static bool read_token(struct ctl *ctl, const char *path) {
         ctl_wrong("--token-file: %s", message.text);
         return false;
     }
+    return true;
+}
+
+bool ctl_reload_token(struct ctl *ctl) {
+    const char *path = ctl->options->token_file;
+    char token[sizeof ctl->token] = "";
+    struct stat status;
+    if (path == nullptr || stat(path, &status) != 0 || !S_ISREG(status.st_mode) || /* A pipe cannot be read twice. */
+        token_file_read(path, false, token, sizeof token, &(struct tokens_message){}) != TOKEN_FILE_READ ||
+        strcmp(token, ctl->token) == 0) {
+        return false;
+    }
+    memcpy(ctl->token, token, sizeof token);
     return true;
 }
 

@@ -24,6 +24,8 @@ struct ctl {
 bool ctl_open(struct ctl *ctl, const struct options *options);
 void ctl_close(struct ctl *ctl);
 
+/* Reads --token-file again. Returns true if it has another token, which later clients then send. */
+bool ctl_reload_token(struct ctl *ctl);
 /* Creates another client with the same settings. Returns NULL if raftclient_create does. */
 struct raftclient *ctl_client(const struct ctl *ctl);
 /* Makes later clients start with all nodes that `ctl->client` knows now. The endpoints may be gone before their first

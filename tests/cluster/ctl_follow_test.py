@@ -4,7 +4,7 @@ import shutil
 import signal
 import unittest
 
-from credentials import put_tokens
+from credentials import put_tokens, token_id
 from harness import wait_for
 from key_consumers import ConsumerTest
 from raftctl import UNAVAILABLE, url
@@ -83,6 +83,18 @@ class FollowTest(ConsumerTest):
         put_tokens(cluster.token_file, f"admin {token}\n")
         node.process.send_signal(signal.SIGHUP)
         wait_for(lambda: node.ask("PUT", "/v1/kv/app/A", "2").status == 200, "the token")
+        self.wait_values("12")
+
+    def test_a_rotated_token_is_read_from_its_file(self):
+        admin, old, new = "a-1-0123456789ab", "r-1-0123456789ab", "r-2-0123456789ab"
+        cluster = self.begin(tokens=f"admin {admin}\nread {old}\nread {new}\n", token=admin)
+        self.environment["RAFTCTL_TOKEN"] = admin
+        self.put("app/A", "1")
+        put_tokens(str(self.folder / "token"), old)
+        self.follow("--token-file", "token")
+        put_tokens(str(self.folder / "token"), new)
+        self.assertEqual(cluster.nodes[0].ask("DELETE", f"/v1/tokens/{token_id(old)}").status, 200)
+        self.put("app/A", "2")
         self.wait_values("12")
 
     def test_a_cluster_that_has_lost_its_data(self):

@@ -191,6 +191,13 @@ static bool replace_client(struct ctl *ctl) {
     return true;
 }
 
+static void reload_token(struct ctl *ctl) {
+    if (ctl_reload_token(ctl)) {
+        ctl_keep_nodes(ctl);
+        replace_client(ctl);
+    }
+}
+
 /* Logs the start of an outage, and any later rejection with a new cause, because that needs the user. */
 static void report_outage(struct follow *follow, const struct raftclient_answer *response) {
     const bool is_first = follow->outage[0] == '\0';
@@ -224,6 +231,9 @@ static void report_outage(struct follow *follow, const struct raftclient_answer 
             follow->stream.nodes[0] = follow->reader.nodes[0] = '\0';
             replace_client(&follow->stream);
             replace_client(&follow->reader);
+        } else if (response->outcome == RAFTCLIENT_REJECTED) {
+            reload_token(&follow->stream);
+            reload_token(&follow->reader);
         }
         raftclient_set_timeout(follow->stream.client, RAFTCLIENT_TIMEOUT_MS); /* A slow name server needs this long. */
     }
