@@ -24,7 +24,7 @@ cp folder/127.0.0.1.bundle .
 # The page's cluster has only this host here.
 sed -E 's/,2=[^ ]*//; s/10\.0\.0\./127.0.0./g' "$page" >page.md
 page=$host/page.md
-{ sed -n '/^ID=1/,/^```/{/^```/!s/ *#.*//p}' "$page" && echo RAFTD_MACHINE=etcd; } >.env
+{ sed -n '/^ID=1/,/^RAFTD_JOIN=/s/ *#.*//p' "$page" && echo RAFTD_MACHINE=etcd; } >.env
 RAFTCTL_TOKEN=$(cat folder/admin.token)
 export RAFTCTL_TOKEN CURL_CA_BUNDLE=$host/folder/trusted.pem
 from_page one-top-level
