@@ -1,5 +1,6 @@
 #include "api/routes/node_requests.h"
 
+#include "api/http/answer.h"
 #include "api/routes/status.h"
 
 #include "server/base/memory.h"
@@ -9,6 +10,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+bool node_requests_check_member(struct request *request) {
+    struct node_brief brief;
+    node_brief(request->api->node, &brief);
+    if (brief.removed) {
+        answer_reject(request, PROBLEM_NOT_READY, "this node was removed from the cluster; use a member");
+    }
+    return !brief.removed;
+}
 
 struct node_requests *node_requests_create(struct api *api, size_t capacity, void (*done)(void *context), void *context) {
     struct node_requests *requests = memory_zalloc(sizeof *requests + capacity * sizeof *requests->list);

@@ -291,6 +291,15 @@ class OutdatedNodeTest(TokensCase):
         self.revoke(token)
         self.assert_gets_nothing(late, token)
 
+    def test_a_removed_node_passes_on_no_request_of_an_admin(self):
+        self.start(3)
+        removed = self.followers[0]
+        self.assertEqual(self.leader.ask("DELETE", f"/v1/members/{removed.number}").status, 200)
+        wait_for(lambda: b"was removed" in removed.ask("GET", "/readyz").body, "the node knows of its removal")
+        self.revoke(FORMER)
+        for method, path in ("GET", "/v1/tracebacks"), ("POST", f"/v1/members/{self.leader.number}/snapshot"):
+            self.assertEqual(removed.ask(method, path, headers=bearer(FORMER)).status, 503, path)
+
     def test_a_changed_role_gives_503(self):
         self.start(3, "--machine", "etcd")
         outdated = self.followers[0]

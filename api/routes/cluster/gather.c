@@ -286,6 +286,9 @@ static void respond_with_tracebacks(struct request *request, const struct gather
 }
 
 void tracebacks_handle(struct request *request) {
+    if (!node_requests_check_member(request)) {
+        return;
+    }
     gather_begin(
         request, "/raft/v1/tracebacks",
         (struct gathering){.member = "tracebacks", .write_own = write_own_tracebacks, .respond = respond_with_tracebacks});
