@@ -25,8 +25,9 @@ class KeyHistoryTest(ClusterTest):
                 self.assertEqual(response.status, 422, response)
                 self.assertIn("raftctl upgrade", response.json()["detail"])
                 self.assertEqual(upgraded.query({"op": "revertible", "key": "k"}).json()["result"], {"revertible": False})
-            for command in ({"op": "revert", "key": "k", "before": first}, {"op": "purge", "key": "k"}):
-                self.assertEqual(upgraded.propose(command).json()["code"], "level_too_low")
+                for command in ({"op": "revert", "key": "k", "before": first}, {"op": "purge", "key": "k"},
+                                {"op": "delete", "prefix": "k", "count": 2}, {"op": "set", "key": "k", "value": 0, "unless_ttl": True}):
+                    self.assertEqual(upgraded.propose(command).json().get("code"), "level_too_low", command)
 
         wait_for(lambda: all(has_newest_level(node) for node in cluster.nodes), "the level is raised")
         follower = cluster.followers()[0]

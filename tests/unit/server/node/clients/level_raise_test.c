@@ -200,6 +200,21 @@ START_TEST(only_the_rest_of_the_request_that_needs_the_level_is_rejected) {
 }
 END_TEST
 
+/* The leader's state machine takes the command for one of its own level. */
+START_TEST(follower_forwards_no_newer_command_to_a_leader_of_the_previous_release) {
+    struct machine previous = *machine_leases();
+    previous.level = nullptr;
+    struct cluster *cluster = create_previous(3, 13);
+    cluster->members[0].options.machine = &previous;
+    cluster_form(cluster);
+    client_await(cluster_transfer(cluster, 0, 0));
+    cluster_set_levels_unknown(cluster, 1, 0);
+    assert_held_up(cluster, 1, "node 1 runs an older raftd, node 3 runs an older raftd");
+    assert_held(client_await(cluster_propose(cluster, 1, HOLD)));
+    cluster_destroy(cluster);
+}
+END_TEST
+
 /* Returns a cluster of node 1, which node 2 joins as a learner once it starts. */
 static struct cluster *create_with_learner(uint64_t seed) {
     struct cluster *cluster = create_previous(2, seed);
@@ -402,6 +417,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, level_rises_by_itself_once_the_last_member_is_upgraded);
     tcase_add_test(tcase, report_of_a_member_that_has_stopped_responding_does_not_count);
     tcase_add_loop_test(tcase, only_the_rest_of_the_request_that_needs_the_level_is_rejected, 0, 2);
+    tcase_add_test(tcase, follower_forwards_no_newer_command_to_a_leader_of_the_previous_release);
     tcase_add_test(tcase, learners_count_and_an_older_release_cannot_join_afterwards);
     tcase_add_loop_test(tcase, raise_waits_for_an_older_node_that_is_being_added, 0, 2);
     tcase_add_test(tcase, wait_ends_when_the_level_rises_and_changes_nothing);
