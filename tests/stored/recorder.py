@@ -24,6 +24,8 @@ SECOND_RELEASE = "f7056e35"
 FIRST_RELEASES = {"hashmap": "8d134542", "sqlite": "8d134542", "etcd": SECOND_RELEASE, "service": "8953d480"}
 # These releases also take over a cluster of that first release, once without finishing the upgrade, and once with it.
 UPGRADES = {(0, 3, 0): ["hashmap", "etcd"], (0, 5, 0): ["sqlite"], (1, 2, 0): ["hashmap", "etcd", "sqlite", "service"]}
+# In these releases the level rises by itself. They take over a cluster of the release before, whose commit this is.
+PREDECESSORS = {(2, 0, 0): "b9df0384"}
 # These releases stored a state beyond today's default quota, at the two levels that have a rule for it.
 LARGE_STATES = [(0, 2, 0), (0, 3, 0)]
 # The nodes' time of day is in the past, so a timer can be due in the test but not before. Their cluster time is 25 times slower, so
@@ -74,7 +76,8 @@ class Recording:
 
     def start_cluster(self, release):
         """Starts the three nodes with the slow clock. Returns node 1, which then leads."""
-        nodes = [self.site.start(release.build, number, environment=OLD_SLOW_CLOCK, election_ms=SLOW_ELECTION_MS) for number in (1, 2, 3)]
+        options = WORKLOADS[self.machine](release.version).make_options()
+        nodes = [self.site.start(release.build, number, *options, environment=OLD_SLOW_CLOCK, election_ms=SLOW_ELECTION_MS) for number in (1, 2, 3)]
         for node in nodes:
             node.wait_ready()
         transfer = {"path": "/v1/leader/transfer", "body": {"to": nodes[0].status()["id"]}}
@@ -240,6 +243,10 @@ def list_fixtures(release, scratch):
         founder = Release(FIRST_RELEASES[machine], scratch)
         yield f"{machine}_unfinished", machine, "cluster", founder, False
         yield f"{machine}_finished", machine, "cluster", founder, True
+    if release.version in PREDECESSORS:
+        founder = Release(PREDECESSORS[release.version], scratch)
+        for machine in "hashmap", "etcd_users", "sqlite", "python", "service":
+            yield f"{machine}_finished", machine, "cluster", founder, True
     yield "sqlite_rules", "sqlite", "sqlite_rules"
     for kind in "forming", "restoring", "recovered", *(["large_state"] if release.version in LARGE_STATES else []):
         yield kind, "hashmap", kind

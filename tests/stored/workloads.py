@@ -34,6 +34,10 @@ class Workload:
     def __init__(self, version):
         self.version = version
 
+    def make_options(self) -> list[str]:
+        """Returns options that make the recorded nodes store something."""
+        return []
+
     def make_setup(self):
         return []
 
@@ -256,6 +260,9 @@ def call_auth(*calls):
 class EtcdUsers(Etcd):
     since = (0, 5, 0)
 
+    def make_options(self) -> list[str]:
+        return ["--auto-compaction-retention=0"] if self.version >= (2, 0, 0) else []  # The leader appends `keephistory`.
+
     def make_setup(self):
         root = call_auth(("user/add", {"name": "root", "password": "secret"}), ("user/grant", {"user": "root", "role": "root"}))
         return super().make_setup() + root
@@ -293,7 +300,8 @@ class Sqlite(Workload):
         commands = [insert, *({"sql": sql} for sql in self.WRITES),
                     {"batch": [insert, {"sql": "INSERT INTO names VALUES ('XA', 3)"}]},
                     {"sql": f"CREATE TABLE {name} (a PRIMARY KEY, b DEFAULT CURRENT_TIMESTAMP)"},
-                    {"script": f"BEGIN; INSERT INTO seen VALUES ('script {name}'); COMMIT;"}]
+                    {"script": f"BEGIN; INSERT INTO seen VALUES ('script {name}'); COMMIT;"},
+                    {"script": f"CREATE TABLE orphans_{name} (a REFERENCES names (a)); INSERT INTO orphans_{name} VALUES ('missing');"}]
         return list(map(propose, commands))
 
     def make_write(self, name):
@@ -369,6 +377,7 @@ EDGE_STATEMENTS = [
     COUNT.format(4000) + "SELECT count(DISTINCT n || zeroblob(20000)) FROM c", "SELECT a, length(b) FROM t",
     "SELECT printf('%2000000d', 1)", "SELECT last_insert_rowid()", "CREATE TABLE w (a CHECK (instr(a)))", "ALTER TABLE t ADD h TEXT AS (md5(a))",
     "CREATE TABLE completion (a)", "SELECT * FROM completion", "SELECT * FROM dbstat", "SELECT instr(zeroblob(900000), zeroblob(900000))",
+    "SELECT unistr('\\u00e9')", "PRAGMA max_page_count = 1000",
 ]
 WRAPPED_CALLS = COUNT.format(20) + """SELECT substr(a, 1, 1), substr(a, 2), length(a), a = lower(a) COLLATE NOCASE, trim(a), trim(a, '0'),
     a LIKE '%1', hex(a), printf('%d', n), printf('%d%s', n, a) FROM (SELECT n, hex(zeroblob(99)) || n AS a FROM c)"""
