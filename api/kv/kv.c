@@ -393,13 +393,15 @@ static bool is_too_deep(struct json_span value, const struct json_writer *comman
            !json_scan(command->data, command->size, &scanned, NULL);
 }
 
-/* `curl -d` labels any text as a form. While the cluster has the level before MACHINE_LEVEL_STRICT, the command must be the
- * same on the nodes of both releases, since a retry with its idempotency key may reach either. */
+/* `curl -d` labels any text as a form. Below MACHINE_LEVEL_STRICT, the command must be the same on the nodes of both
+ * releases, since a retry with its idempotency key may reach either. A retry that comes after the level has risen gets
+ * key_reused, and is not applied again. */
 static enum kv_value_type choose_text_type(const struct request *request) {
     struct head_value field = request->head.content_type;
     const struct head_value type = field.size > 0 ? head_take_item(&field, ';') : field;
     const bool is_untyped = type.size == 0 || head_equals(&type, "application/x-www-form-urlencoded");
-    return is_untyped && cluster_level_newest(request->api->node) != MACHINE_LEVEL_STRICT - 1 ? KV_UNTYPED : KV_TEXT;
+    const uint32_t level = cluster_level_newest(request->api->node); /* 0: a new node has no log yet. */
+    return is_untyped && (level == 0 || level >= MACHINE_LEVEL_STRICT) ? KV_UNTYPED : KV_TEXT;
 }
 
 static void put_key(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {

@@ -224,6 +224,14 @@ class HashmapTest(NewestLevelTests, OlderLevelTests, UpgradeTest):
         self.assertEqual(second.propose({"op": "add", "key": "new", "by": 1}).json().get("result"), {"value": 1})
         self.assertGreater(get_level(second), level)
 
+    def test_a_put_of_text_is_retried_at_the_other_release(self) -> None:
+        self.start_unfinished()
+        first, second, _ = self.nodes
+        self.replace_idle(second)
+        self.assertEqual(first.ask("PUT", "/v1/kv/new", "text", {"Idempotency-Key": "new"}).status, 200)
+        wait_until_equal(self.nodes)
+        self.assertTrue(second.ask("PUT", "/v1/kv/new", "text", {"Idempotency-Key": "new"}).json().get("duplicate"))
+
 
 class EtcdTest(NewestLevelTests, OlderLevelTests, UpgradeTest):
     machine = "etcd"
