@@ -2,6 +2,7 @@
 #include "api/http/user_token.h"
 
 #include "server/json/base64.h"
+#include "server/json/span.h"
 #include "tests/support/check_main.h"
 
 enum { HEAD_SIZE = USER_TOKEN_MAC_SIZE + 8, KIND_OFFSET = USER_TOKEN_MAC_SIZE + 1 };

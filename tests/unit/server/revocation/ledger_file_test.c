@@ -154,7 +154,7 @@ END_TEST
 
 START_TEST(damaged_or_unreadable_ledger_stops_the_start) {
     ck_assert(_i == 0 ? marks_set_text(directory, MARK_TOKENS, json_span_of("present"), &message)
-                      : symlink("missing", marker) == 0);
+                      : mkdir(marker, 0700) == 0);
     message.text[0] = '\0';
     ck_assert_ptr_null(ledger_file_open(directory, tokens, &diagnostics, &message));
     ck_assert_msg(strstr(message.text, marker) != nullptr, "%s", message.text);
