@@ -72,7 +72,7 @@ struct fake_call {
 };
 
 struct node {
-    struct token_table *tokens; /* Owned; stays empty. */
+    struct token_table *tokens; /* Owned; only a test changes it. */
     const char *secure_url;     /* The result of node_secure_url, unless it is NULL. */
 
     struct node_status status;
