@@ -62,7 +62,6 @@ START_TEST(error_names_its_cause) {
 }
 END_TEST
 
-
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, token_is_the_first_word_and_a_password_ends_with_its_line, 0, 2);
     tcase_add_test(tcase, file_of_a_node_yields_its_weakest_token_that_reads_all_keys);

@@ -2,6 +2,7 @@
 #include "server/revocation/ledger.h"
 
 #include "tests/support/check_main.h"
+#include "tests/support/guarded.h"
 
 #define PEER          "peer peer-0123456789abcdef\n"
 #define NEW_PEER      "peer peer-fedcba9876543210\n"
@@ -135,12 +136,91 @@ START_TEST(any_truncation_or_changed_byte_is_damage) {
     ledger_write(&ledger, &text);
     ledger_clear(&ledger);
     for (size_t i = 0; i < text.size; i++) {
-        ck_assert(!ledger_read(&ledger, (struct json_span){text.data, i}));
+        ck_assert(!ledger_read(&ledger, (struct json_span){guarded_copy(text.data, i), i}) && ledger.count == 0);
         text.data[i] ^= 1;
         ck_assert(!ledger_read(&ledger, (struct json_span){text.data, text.size}));
         text.data[i] ^= 1;
     }
     json_writer_discard(&text);
+}
+END_TEST
+
+#define LOW  "1111111111111111111111111111111111111111111111111111111111111111\n"
+#define HIGH "2222222222222222222222222222222222222222222222222222222222222222\n"
+
+/* Reads the records with their correct checksum, followed by `rest`. */
+static bool read_sealed(const char *records, const char *rest) {
+    char text[512];
+    char *end = stpcpy(stpcpy(text, records), "sha256 ");
+    const struct token_hash checksum = token_hash_compute(text, (size_t)(end - text));
+    token_hash_format(&checksum, end);
+    strcpy(stpcpy(end + TOKEN_HASH_DIGITS, "\n"), rest);
+    ledger_clear(&ledger);
+    return ledger_read(&ledger, json_span_of(text));
+}
+
+START_TEST(malformed_text_is_damage_despite_its_checksum) {
+    ck_assert(read_sealed("present token " LOW "left line " HIGH, "") && ledger.count == 2);
+    ck_assert(!read_sealed("present token " LOW, "\n"));
+    static const char *const texts[] = {
+        "present-token " LOW,
+        "token " LOW,
+        "present " LOW,
+        "present token ",
+        "present token 111111111111111111111111111111111111111111111111111111111111111g\n",
+        "present token " LOW "left line " LOW,
+        "present token " HIGH "left line " LOW,
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        ck_assert_msg(!read_sealed(texts[i], ""), "%s", texts[i]);
+    }
+}
+END_TEST
+
+START_TEST(file_that_gives_the_peer_token_another_role_is_foreign) {
+    load_file(PEER SHOP);
+    load_file(NEW_PEER "admin peer-0123456789abcdef\n");
+    ck_assert_ptr_null(ledger_find_left(&ledger));
+}
+END_TEST
+
+START_TEST(second_foreign_file_revokes_nothing_either) {
+    load_file(PEER SHOP);
+    load_file(OTHER_CLUSTER);
+    load_file(NEW_PEER);
+    ck_assert_ptr_null(ledger_find_left(&ledger));
+}
+END_TEST
+
+START_TEST(file_with_only_a_retired_peer_token_is_foreign) {
+    load_file(PEER NEW_PEER SHOP);
+    load_file(NEW_PEER SHOP);
+    load_file(PEER);
+    ck_assert_ptr_null(ledger_find_left(&ledger));
+}
+END_TEST
+
+START_TEST(file_that_stays_without_its_peer_line_revokes_later_removals) {
+    load_file(PEER ADMIN SHOP);
+    load_file(ADMIN SHOP);
+    load_file(ADMIN);
+    expect_revocation(SHOP, true);
+}
+END_TEST
+
+/* The hashes of the two peer tokens come in either order. */
+START_TEST(file_that_returns_after_a_foreign_one_revokes_what_it_lacks) {
+    load_file(_i == 0 ? PEER SHOP : NEW_PEER SHOP);
+    load_file(_i == 0 ? NEW_PEER : PEER);
+    load_file(_i == 0 ? PEER : NEW_PEER);
+    expect_revocation(SHOP, true);
+}
+END_TEST
+
+START_TEST(late_commit_for_a_dropped_record_changes_nothing) {
+    load_file(PEER);
+    ledger_forget(&ledger, &(struct token_hash){});
+    ck_assert_uint_eq(ledger.count, 2);
 }
 END_TEST
 
@@ -155,6 +235,13 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, removal_beside_a_lost_peer_line_counts_once_that_returns);
     tcase_add_test(tcase, file_that_replaces_all_tokens_revokes_its_own_lines_later);
     tcase_add_test(tcase, any_truncation_or_changed_byte_is_damage);
+    tcase_add_test(tcase, malformed_text_is_damage_despite_its_checksum);
+    tcase_add_test(tcase, file_that_gives_the_peer_token_another_role_is_foreign);
+    tcase_add_test(tcase, second_foreign_file_revokes_nothing_either);
+    tcase_add_test(tcase, file_with_only_a_retired_peer_token_is_foreign);
+    tcase_add_test(tcase, file_that_stays_without_its_peer_line_revokes_later_removals);
+    tcase_add_loop_test(tcase, file_that_returns_after_a_foreign_one_revokes_what_it_lacks, 0, 2);
+    tcase_add_test(tcase, late_commit_for_a_dropped_record_changes_nothing);
 }
 
 CHECK_MAIN(add_tests)

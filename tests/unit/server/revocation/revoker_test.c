@@ -67,7 +67,8 @@ static enum node_credential_verdict check_line(const char *text) {
     struct token_lines lines;
     ck_assert(token_lines_read(&lines, text, strlen(text), "tokens", &(struct tokens_message){}));
     const struct token *line = token_lines_get(&lines, 0);
-    const struct node_credential credential = {.source = NODE_CREDENTIAL_FILE, .token = line->hash, .line = line->line_hash};
+    const struct node_credential credential = {
+        .source = NODE_CREDENTIAL_FILE, .token = line->hash, .line = line->line_hash};
     token_lines_clear(&lines);
     return node_check_credential(cluster_node(cluster, leader), &credential);
 }

@@ -42,9 +42,30 @@ START_TEST(only_a_short_string_of_utf8_is_read) {
 }
 END_TEST
 
+START_TEST(longest_name_may_consist_of_escapes) {
+    char text[512] = "\"";
+    char *end = text + 1;
+    for (size_t i = 0; i < MACHINE_AUTHOR_SIZE_MAX; i++) {
+        end = stpcpy(end, "\\u0001");
+    }
+    strcpy(end, "\"");
+    struct author author;
+    ck_assert(author_read(json_span_of(text), &author) && author.size == MACHINE_AUTHOR_SIZE_MAX);
+}
+END_TEST
+
+START_TEST(each_request_among_the_commands_has_one_author) {
+    static const bool starts[] = {true, false, true, true};
+    ck_assert_uint_eq(author_count_requests(starts, 3), 2);
+    ck_assert_uint_eq(author_count_requests(nullptr, 3), 1);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, any_name_becomes_at_most_64_bytes_of_utf8);
     tcase_add_test(tcase, only_a_short_string_of_utf8_is_read);
+    tcase_add_test(tcase, longest_name_may_consist_of_escapes);
+    tcase_add_test(tcase, each_request_among_the_commands_has_one_author);
 }
 
 CHECK_MAIN(add_tests)

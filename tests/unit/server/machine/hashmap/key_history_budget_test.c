@@ -149,6 +149,102 @@ START_TEST(a_deletion_that_is_called_revertible_is) {
 }
 END_TEST
 
+START_TEST(the_place_of_a_key_depends_on_all_its_bytes_and_on_no_others) {
+    for (size_t size = 1; size <= 26; size++) {
+        for (size_t changed = 0; changed < size + 2; changed++) {
+            char text[] = "-abcdefghijklmnopqrstuvwxyz-";
+            const struct json_span key = {text + 1, size};
+            const struct key_history_place first = key_history_find_place(key);
+            bool has_moved = false;
+            for (text[changed] = '/'; text[changed] <= '9'; text[changed]++) {
+                const struct key_history_place place = key_history_find_place(key);
+                has_moved = has_moved || place.slot != first.slot || (changed > size && place.share != first.share);
+            }
+            ck_assert_msg(has_moved == (changed >= 1 && changed <= size), "byte %zu of %zu", changed, size);
+        }
+    }
+}
+END_TEST
+
+START_TEST(a_key_does_not_see_the_losses_of_other_shares) {
+    struct driver map = create_map(0);
+    const uint32_t share = key_history_find_place(json_span_of("k")).share;
+    for (unsigned i = 0; i < 2000; i++) {
+        if (key_history_find_place(json_span_of(format("%u/k", i))).share != share) {
+            driver_apply(&map, format(SET("%u/k", "1"), i));
+        }
+    }
+    ck_assert_uint_eq(find_since(&map, KEY("k")), 2);
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(the_first_of_equal_shares_loses) {
+    struct driver map = create_map(10000);
+    create_keys(&map, 'a', 0, 50);
+    create_keys(&map, 'b', 0, 50);
+    stamp(&map, "ann", 1000, 9999);
+    const bool is_a_first =
+        key_history_find_place(json_span_of("a/")).share < key_history_find_place(json_span_of("b/")).share;
+    ck_assert((find_since(&map, PREFIX("a/")) > 2) == is_a_first && (find_since(&map, PREFIX("b/")) > 2) != is_a_first);
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(all_hot_keys_lose_before_a_large_change_does) {
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, format(SET("a/once", "\"%0300u\""), 0U));
+    for (unsigned i = 0; i < 8; i++) {
+        driver_apply(&map, format(TXN(SET("a/x", "\"%0100u\"") "," SET("a/y", "\"%0100u\"")), i, i));
+    }
+    stamp(&map, "ann", 1000, hashmap_traits.key_history_bytes(map.state) - 1);
+    ck_assert_uint_eq(find_since(&map, KEY("a/once")), 2);
+    ck_assert_uint_eq(find_since(&map, KEY("a/x")), 7);
+    ck_assert_uint_eq(find_since(&map, KEY("a/y")), 7);
+    driver_destroy(&map);
+}
+END_TEST
+
+/* The key has 200 of 6,400 bytes, or one more. Another key in its slot must not make it hot. */
+START_TEST(a_key_is_hot_above_a_32nd_of_its_share) {
+    struct driver map = create_map(LARGE_BUDGET);
+    const uint8_t slot = key_history_find_place(json_span_of("a/twice")).slot;
+    unsigned neighbor = 100;
+    while (key_history_find_place(json_span_of(format("a/%05u", neighbor))).slot != slot) {
+        neighbor++;
+    }
+    create_keys(&map, 'a', 0, 61);
+    create_keys(&map, 'a', neighbor, neighbor + 1);
+    driver_apply(&map, format(SET("a/twice", "\"%023u\""), 0U));
+    driver_apply(&map, format(SET("a/twice", "\"%0*u\""), 48 + _i, 0U));
+    stamp(&map, "ann", 1000, 6399);
+    ck_assert_uint_eq(count_parts(driver_query(&map, HISTORY(KEY("a/twice"))), "\"index\""), _i == 0 ? 2 : 1);
+    driver_destroy(&map);
+}
+END_TEST
+
+/* A gap would name a key, and so hide the loss from the other keys of the prefix. */
+START_TEST(large_deletions_lose_their_oldest_and_leave_no_gap) {
+    struct driver map = create_map(600);
+    for (unsigned i = 0; i < 14; i++) { /* Each deletion takes 45 bytes. */
+        driver_apply(&map, format(SET("a/k", "\"%0700u\""), i));
+        driver_apply(&map, DELETE(PREFIX("a/")));
+    }
+    ck_assert_uint_eq(hashmap_traits.key_history_bytes(map.state), 10 * 45);
+    ck_assert_uint_eq(count_parts(driver_query(&map, HISTORY(KEY("a/k"))), "\"prefix\""), 10);
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(a_deletion_of_over_half_the_budget_is_not_called_revertible) {
+    struct driver map = create_map(0);
+    create_keys(&map, 'a', 0, 31 + (unsigned)_i); /* With the longest author, each takes 161 bytes. */
+    stamp(&map, "ann", 1000, 10000);
+    check_has(driver_query(&map, REVERTIBLE(PREFIX("a/"))), _i == 0 ? "true" : "false");
+    driver_destroy(&map);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_hash_of_folders_is_fixed);
     tcase_add_test(tcase, the_largest_share_loses_its_oldest_quarter);
@@ -158,6 +254,13 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_deletion_of_over_half_the_budget_is_one_change, 0, 2);
     tcase_add_test(tcase, revertible_counts_the_keys_that_would_not_come_back);
     tcase_add_test(tcase, a_deletion_that_is_called_revertible_is);
+    tcase_add_test(tcase, the_place_of_a_key_depends_on_all_its_bytes_and_on_no_others);
+    tcase_add_test(tcase, a_key_does_not_see_the_losses_of_other_shares);
+    tcase_add_test(tcase, the_first_of_equal_shares_loses);
+    tcase_add_test(tcase, all_hot_keys_lose_before_a_large_change_does);
+    tcase_add_loop_test(tcase, a_key_is_hot_above_a_32nd_of_its_share, 0, 2);
+    tcase_add_test(tcase, large_deletions_lose_their_oldest_and_leave_no_gap);
+    tcase_add_loop_test(tcase, a_deletion_of_over_half_the_budget_is_not_called_revertible, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

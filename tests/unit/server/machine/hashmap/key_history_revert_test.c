@@ -258,6 +258,54 @@ START_TEST(except_takes_a_hundred_keys) {
 }
 END_TEST
 
+START_TEST(an_error_has_a_key_of_a_hundred_bytes_in_full) {
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, format(SET("%0100d", "1"), 7));
+    driver_apply(&map, PURGE(PREFIX("0")));
+    const char *error = apply_rejected(&map, REVERT(PREFIX("0"), "\"before\":2"));
+    ck_assert_str_eq(strchr(error, '"'), format("\"%0100d\"", 7));
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(an_error_names_the_first_purged_key_of_a_txn) {
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, TXN(SET("a/first", "1") "," SET("a/second", "1")));
+    driver_apply(&map, PURGE(PREFIX("a/")));
+    check_has(apply_rejected(&map, REVERT(PREFIX("a/"), "\"before\":2")), "\"a/first\"");
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(revert_restores_the_only_key) {
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, SET("k", "1"));
+    driver_apply(&map, DELETE(KEY("k")));
+    check_has(driver_apply(&map, REVERT(KEY("k"), "\"before\":3")), "\"restored\":1,\"deleted\":0}");
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(revert_deletes_a_counter_that_began_with_an_undone_write) {
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, SET("n", "1"));
+    driver_apply(&map, ADD("n"));
+    ck_assert_str_eq(driver_apply(&map, REVERT(KEY("n"), "\"before\":2")),
+                     "{\"keys\":[\"n\"],\"restored\":0,\"deleted\":1}");
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(revert_names_a_key_once_that_it_skips_for_two_reasons) {
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, "{\"op\":\"add\",\"key\":\"n\",\"by\":1,\"ttl_ms\":1000}");
+    driver_apply(&map, SET("n", "5"));
+    driver_apply(&map, TOUCH("n"));
+    check_has(driver_apply(&map, REVERT(KEY("n"), "\"before\":2")), "\"skipped\":[\"n\"],\"skipped_count\":1}");
+    driver_destroy(&map);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, revert_gives_each_key_its_value_before_the_first_undone_change, 0, 3);
     tcase_add_test(tcase, revert_is_rejected_below_since);
@@ -275,6 +323,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, purge_erases_only_the_values_of_its_range);
     tcase_add_test(tcase, an_unclear_command_is_explained);
     tcase_add_test(tcase, except_takes_a_hundred_keys);
+    tcase_add_test(tcase, an_error_has_a_key_of_a_hundred_bytes_in_full);
+    tcase_add_test(tcase, an_error_names_the_first_purged_key_of_a_txn);
+    tcase_add_test(tcase, revert_restores_the_only_key);
+    tcase_add_test(tcase, revert_deletes_a_counter_that_began_with_an_undone_write);
+    tcase_add_test(tcase, revert_names_a_key_once_that_it_skips_for_two_reasons);
 }
 
 CHECK_MAIN(add_tests)

@@ -144,11 +144,122 @@ START_TEST(a_restored_history_goes_on_like_the_original) {
 }
 END_TEST
 
+static struct key_history *get_history(const struct driver *map) {
+    return ((struct hashmap *)map->state)->history;
+}
+
+/* Restores the map's snapshot, and destroys the map. `error` is nullptr if that must succeed. */
+static void check_restore(struct driver *map, const char *error) {
+    struct bytes snapshot = driver_snapshot(map);
+    struct driver copy = driver_create(map->machine);
+    if (error == nullptr) {
+        ck_assert(snapshot_try(map->machine, snapshot.data, snapshot.size, SIZE_MAX));
+    } else {
+        ck_assert_msg(!driver_restore(&copy, snapshot.data, snapshot.size, SIZE_MAX), "%s", error);
+        check_has(copy.result.data, error);
+    }
+    bytes_free(&snapshot);
+    driver_destroy(&copy);
+    driver_destroy(map);
+}
+
+/* Returns a map with one change, whose bytes are all digits. It fills the budget exactly. */
+static struct driver forge_change(const struct key_history_change *fields) {
+    struct key_history_change head = *fields;
+    struct driver map = create_map(key_history_change_size(&head));
+    struct key_history *history = get_history(&map);
+    head.serial = history->serial = 1;
+    history->bytes = key_history_change_size(&head);
+    struct key_history_share *share = &history->shares[key_history_find_place(json_span_of("1")).share];
+    memset(key_history_share_append(share, &head)->bytes, '1', history->bytes - sizeof head);
+    return map;
+}
+
+static void check_change(const struct key_history_change *head, bool is_valid) {
+    struct driver map = forge_change(head);
+    check_restore(&map, is_valid ? nullptr : "a change has an invalid head");
+}
+
+START_TEST(a_change_is_restored_up_to_its_limits) {
+    check_change(&(struct key_history_change){.value_size = 1, .key_size = PAIR_KEY_SIZE_MAX}, true);
+    check_change(&(struct key_history_change){.value_size = 1, .key_size = PAIR_KEY_SIZE_MAX + 1}, false);
+    check_change(&(struct key_history_change){.value_size = 1, .author_size = MACHINE_AUTHOR_SIZE_MAX}, true);
+    check_change(&(struct key_history_change){.value_size = 1, .author_size = MACHINE_AUTHOR_SIZE_MAX + 1}, false);
+    check_change(&(struct key_history_change){.value_size = 1, .at = {INT64_MAX, KEY_HISTORY_UTC_MS_MAX}}, true);
+    check_change(&(struct key_history_change){.value_size = 1, .at.index = UINT64_C(1) << 63}, false);
+    check_change(&(struct key_history_change){.kind = KEY_HISTORY_WRITTEN}, false);
+    check_change(&(struct key_history_change){.kind = KEY_HISTORY_DELETED}, false);
+    check_change(&(struct key_history_change){.kind = KEY_HISTORY_PURGED}, true);
+    check_change(&(struct key_history_change){.kind = KEY_HISTORY_PURGED, .previous_size = 1}, false);
+    check_change(&(struct key_history_change){.kind = KEY_HISTORY_PURGED, .value_size = 1}, false);
+}
+END_TEST
+
+START_TEST(a_stamp_and_a_loss_are_restored_up_to_their_limits) {
+    const uint64_t excess = (uint64_t)_i;
+    struct driver map = create_map(0);
+    stamp(&map, format("%0*d", MACHINE_AUTHOR_SIZE_MAX, 0), 1, 0);
+    get_history(&map)->stamp.utc_ms = KEY_HISTORY_UTC_MS_MAX + excess;
+    check_restore(&map, excess > 0 ? "its stamp is out of range" : nullptr);
+    map = create_map(0);
+    get_history(&map)->serial = INT64_MAX + excess;
+    check_restore(&map, excess > 0 ? "its serial is out of range" : nullptr);
+    map = create_map(0);
+    get_history(&map)->shares[KEY_HISTORY_SHARES - 1].lost = (struct key_history_mark){INT64_MAX + excess, 1};
+    check_restore(&map, excess > 0 ? "a share has an invalid head" : nullptr);
+}
+END_TEST
+
+START_TEST(a_loss_before_the_first_stamp_is_restored) {
+    struct driver map = driver_create(machine_hashmap());
+    map.machine->raise(map.state, MACHINE_LEVEL_HISTORY, 0);
+    driver_apply(&map, SET("k", "1"));
+    struct driver copy = restore_copy(&map);
+    check_has(driver_query(&copy, HISTORY(KEY("k"))), "\"since\":2}");
+    driver_destroy(&copy);
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(a_repeated_share_is_rejected) {
+    enum { SHARE_SIZE = 26 };
+    struct driver map = create_map(0);
+    driver_apply(&map, TXN(SET("a/k", "1") "," SET("b/k", "1")));
+    struct bytes snapshot = driver_snapshot(&map);
+    char *second = snapshot.data + snapshot.size - (2 * SHARE_SIZE);
+    memcpy(second, second - SHARE_SIZE, SHARE_SIZE);
+    ck_assert(!snapshot_try(map.machine, snapshot.data, snapshot.size, SIZE_MAX));
+    bytes_free(&snapshot);
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(restore_names_a_truncation) {
+    enum { EMPTY_MAP_SIZE = 28 };
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, TXN(SET("k", "1") "," DELETE(KEY("k"))));
+    struct bytes snapshot = driver_snapshot(&map);
+    for (size_t size = EMPTY_MAP_SIZE; size < snapshot.size; size++) {
+        struct driver copy = driver_create(map.machine);
+        ck_assert(!driver_restore(&copy, snapshot.data, size, SIZE_MAX));
+        check_has(copy.result.data, "the snapshot ends within it");
+        driver_destroy(&copy);
+    }
+    bytes_free(&snapshot);
+    driver_destroy(&map);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_format_is_fixed);
     tcase_add_test(tcase, a_damaged_snapshot_is_rejected_or_canonical);
     tcase_add_test(tcase, restore_names_the_damage);
     tcase_add_loop_test(tcase, a_restored_history_goes_on_like_the_original, 0, 2);
+    tcase_add_test(tcase, a_change_is_restored_up_to_its_limits);
+    tcase_add_loop_test(tcase, a_stamp_and_a_loss_are_restored_up_to_their_limits, 0, 2);
+    tcase_add_test(tcase, a_loss_before_the_first_stamp_is_restored);
+    tcase_add_test(tcase, a_repeated_share_is_rejected);
+    tcase_add_test(tcase, restore_names_a_truncation);
 }
 
 CHECK_MAIN(add_tests)

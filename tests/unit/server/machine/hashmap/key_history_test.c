@@ -144,7 +144,7 @@ START_TEST(an_unclear_query_is_explained) {
         {HISTORY(KEY("k") "," PREFIX("k")), "either \"key\" or \"prefix\""},
         {REVERTIBLE(KEY("k") "," PREFIX("k")), "either \"key\" or \"prefix\""},
         {HISTORY("\"key\":1"), "must be a string"},
-        {HISTORY(KEY("k") ",\"after\":3"), "of the previous page"},
+        {HISTORY(KEY("k") ",\"after\":123"), "of the previous page"},
         {HISTORY(KEY("k") ",\"after\":\"k\""), "of the previous page"},
         {HISTORY(KEY("k") ",\"limit\":1001"), "from 1 to 1000"},
         {HISTORY(KEY("k") ",\"before\":3"), "history has no \"before\""},
@@ -176,6 +176,35 @@ START_TEST(the_digest_follows_stamps_and_changes) {
 }
 END_TEST
 
+/* The nodes compare their digests, also during an upgrade. */
+START_TEST(the_digest_is_fixed) {
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, SET("k", "1"));
+    ck_assert_uint_eq(hashmap_traits.digest_key_history(map.state), UINT64_C(8402770019971101384));
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(a_history_is_complete_since_its_first_stamp_if_no_time_has_passed) {
+    struct driver map = driver_create(machine_hashmap());
+    driver_raise(&map);
+    driver_advance(&map, 500);
+    map.machine->raise(map.state, MACHINE_LEVEL_HISTORY, ++map.index);
+    stamp(&map, "ann", 10000, LARGE_BUDGET);
+    check_has(driver_query(&map, HISTORY(KEY("k"))), "\"since_ms\":10000}");
+    driver_destroy(&map);
+}
+END_TEST
+
+/* A change stores its author directly behind its key. */
+START_TEST(a_prefix_matches_no_shorter_key) {
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, SET("k", "1"));
+    check_has(driver_query(&map, HISTORY(PREFIX("kann"))), "\"entries\":[]");
+    driver_destroy(&map);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_key_has_its_changes_newest_first);
     tcase_add_test(tcase, a_key_with_a_ttl_counts_as_absent);
@@ -187,6 +216,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_first_stamp_dates_the_beginning);
     tcase_add_test(tcase, an_unclear_query_is_explained);
     tcase_add_test(tcase, the_digest_follows_stamps_and_changes);
+    tcase_add_test(tcase, the_digest_is_fixed);
+    tcase_add_test(tcase, a_history_is_complete_since_its_first_stamp_if_no_time_has_passed);
+    tcase_add_test(tcase, a_prefix_matches_no_shorter_key);
 }
 
 CHECK_MAIN(add_tests)

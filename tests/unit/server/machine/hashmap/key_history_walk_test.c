@@ -79,12 +79,56 @@ START_TEST(a_revert_by_time_finds_the_last_kept_change_in_an_old_block) {
 }
 END_TEST
 
+/* Returns the work since the previous call. */
+static uint64_t take_work() {
+    static uint64_t counted;
+    const uint64_t work = work_done - counted;
+    counted = work_done;
+    return work;
+}
+
+/* The event loop yields by this count. */
+START_TEST(each_byte_that_is_read_or_moved_counts_as_work) {
+    struct driver map = create_map(BUDGET);
+    struct key_history *history = ((struct hashmap *)map.state)->history;
+    static char value[64 * WORK_UNIT_BYTES];
+    memset(value, '1', sizeof value);
+    struct key_history_write write = {.index = 2, .key = json_span_of("a/k"), .value = {value, sizeof value - 46}};
+    (void)take_work();
+    for (unsigned i = 0; i < 100; i++) {
+        key_history_record(history, &write); /* It fills a block. */
+    }
+    ck_assert_uint_eq(take_work(), 6400);
+    driver_query(&map, HISTORY(KEY("a/other")));
+    ck_assert_uint_ge(take_work(), 6400 + 200); /* It visits each block twice. */
+    stamp(&map, "ann", 1000, history->bytes - 1);
+    ck_assert_uint_ge(take_work(), 6400);
+    driver_apply(&map, PURGE(KEY("a/other")));
+    ck_assert_uint_ge(take_work(), 3200);
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(each_change_that_a_revert_sorts_counts_as_work) {
+    struct driver map = create_map(BUDGET);
+    for (unsigned i = 0; i < CHANGES; i++) {
+        driver_apply(&map, format(SET("k", "%u"), i));
+    }
+    (void)take_work();
+    driver_apply(&map, REVERT(KEY("k"), "\"before\":2"));
+    ck_assert_uint_ge(take_work(), CHANGES);
+    driver_destroy(&map);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_page_reads_little_more_than_its_changes, 0, 3);
     tcase_add_loop_test(tcase, a_revert_reads_little_more_than_the_changes_that_it_undoes, 0, 2);
     tcase_add_test(tcase, a_purge_in_a_skipped_block_limits_the_history);
     tcase_add_test(tcase, a_revert_finds_a_time_that_later_changes_fall_behind);
     tcase_add_test(tcase, a_revert_by_time_finds_the_last_kept_change_in_an_old_block);
+    tcase_add_test(tcase, each_byte_that_is_read_or_moved_counts_as_work);
+    tcase_add_test(tcase, each_change_that_a_revert_sorts_counts_as_work);
 }
 
 CHECK_MAIN(add_tests)
