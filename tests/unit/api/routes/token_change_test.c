@@ -100,8 +100,11 @@ START_TEST(client_gets_the_secret_and_the_log_only_its_hash) {
 END_TEST
 
 START_TEST(token_expires_after_its_ttl) {
+    harness_turn(harness);
+    const uint64_t before_ms = harness->api->credentials.utc_ms;
     call("POST", "/v1/tokens", "{\"name\":\"ci\",\"role\":\"read\",\"ttl\":\"1h\"}", 201);
-    ck_assert_uint_eq(read_proposal().expires_ms, harness->api->credentials.utc_ms + 3'600'000);
+    const uint64_t issued_ms = read_proposal().expires_ms - 3'600'000;
+    ck_assert(before_ms <= issued_ms && issued_ms <= harness->api->credentials.utc_ms);
     check_has("Z\"}");
 }
 END_TEST

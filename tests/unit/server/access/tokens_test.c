@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 static char path[64];
@@ -533,6 +535,103 @@ START_TEST(invalid_list_of_operations_is_rejected) {
 }
 END_TEST
 
+static void load(struct tokens *tokens, const char *text) {
+    (void)tokens_load(tokens, text, strlen(text), &(struct tokens_message){});
+}
+
+START_TEST(state_follows_each_file_that_is_loaded) {
+    ck_assert(!tokens_is_file_invalid(nullptr) && tokens_unusable(nullptr) == nullptr);
+    struct tokens *tokens = tokens_create("tokens");
+    ck_assert_ptr_nonnull(tokens_unusable(tokens));
+    load(tokens, "read:a/ r-1-0123456789ab\ncertificate write shop");
+    ck_assert(tokens_get_digest(tokens)->count == 2 && tokens_certificate_role(tokens, "shop", 4) == TOKENS_WRITE);
+    const struct prefixes *list = find(tokens, "r-1-0123456789ab")->interned;
+    load(tokens, "read:a/ r-2-0123456789ab\npeer p-1-0123456789ab");
+    ck_assert_msg(find(tokens, "r-2-0123456789ab")->interned == list, "a reload must not add a copy");
+    load(tokens, "");
+    ck_assert_uint_eq(tokens_get_digest(tokens)->count, 0);
+    tokens_close(tokens);
+}
+END_TEST
+
+START_TEST(log_tells_what_a_reload_has_left) {
+    char log[1024];
+    struct tokens *tokens = open_with("read r-1-0123456789ab\n");
+    ck_assert_uint_eq(tokens_generation(tokens), 0);
+    replace_with("read r-1-0123456789ab\nwirte\n");
+    expect_error(tokens, "1 invalid line grants nothing");
+    replace_with("read r-1-0123456789ab\nwirte\nraed\n");
+    expect_error(tokens, "2 invalid lines grant nothing");
+    replace_with("read r-1-0123456789ab\n");
+    ck_assert(refresh(tokens, log) == REFRESHED_NOTHING && refresh(tokens, log) == REFRESHED);
+    ck_assert_ptr_nonnull(strstr(log, "read again from"));
+    ck_assert_int_eq(unlink(path), 0);
+    expect_error(tokens, "this node rejects all clients");
+    ck_assert_int_eq(role_of(tokens, "r-1-0123456789ab"), TOKENS_NO_ROLE);
+    tokens_close(tokens);
+}
+END_TEST
+
+START_TEST(file_is_loaded_once_a_lack_of_descriptors_has_passed) {
+    const struct diagnostics silent = {.descriptor = -1};
+    struct tokens *tokens = open_with("read r-1-0123456789ab\n");
+    replace_with("read r-2-0123456789ab\n");
+    struct rlimit usual;
+    ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    unsigned errors = 0;
+    (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max});
+    for (unsigned i = 0; i < 5; i++) {
+        errors += tokens_refresh(tokens, &silent) == REFRESHED_IN_VAIN;
+    }
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    ck_assert_uint_eq(errors, 1);
+    ck_assert(tokens_refresh(tokens, &silent) == REFRESHED_NOTHING && tokens_refresh(tokens, &silent) == REFRESHED);
+    tokens_close(tokens);
+}
+END_TEST
+
+/* `words` is nullptr if nothing may be logged. */
+static void expect_reminder(struct tokens *tokens, uint64_t now_ms, const char *words) {
+    const struct diagnostics diagnostics = {.descriptor = memfd_create("log", 0)};
+    char log[1024] = "";
+    tokens_remind(tokens, now_ms, &diagnostics);
+    ck_assert(pread(diagnostics.descriptor, log, sizeof log - 1, 0) >= 0);
+    close(diagnostics.descriptor);
+    ck_assert_msg(words != nullptr ? strstr(log, words) != nullptr : log[0] == '\0', "at %d: %s", (int)now_ms, log);
+}
+
+START_TEST(optional_tokens_are_reported_each_minute_with_the_requests_without_one) {
+    struct tokens *tokens = open_with("read r-1-0123456789ab\n");
+    expect_reminder(tokens, 1, nullptr);
+    tokens_make_optional(tokens);
+    expect_reminder(tokens, 1, "requests without a token have full access");
+    tokens_count_missing(tokens, "GET", "/v1/status", "first");
+    tokens_count_missing(tokens, "PUT", "/v1/kv", "second");
+    expect_reminder(tokens, TOKENS_REMIND_MS, nullptr);
+    expect_reminder(tokens, TOKENS_REMIND_MS + 1,
+                    " 2 requests in the last minute had no token; the last was PUT /v1/kv from second");
+    expect_reminder(tokens, (2 * TOKENS_REMIND_MS) + 1, "every request had a token");
+    tokens_close(tokens);
+}
+END_TEST
+
+/* `context` is the one revoked hash. */
+static bool is_hash(const void *context, const struct token_hash *hash) {
+    return token_hash_equals(context, hash);
+}
+
+START_TEST(node_sends_the_first_unrevoked_peer_token_while_all_are_held_back) {
+    struct tokens *tokens = open_with("peer p-1-0123456789ab\npeer p-2-0123456789ab\npeer p-3-0123456789ab\n");
+    static const char *const revoked[] = {"p-3-0123456789ab", "p-2-0123456789ab", "p-1-0123456789ab"};
+    for (size_t i = 0; i < 3; i++) {
+        tokens_follow_revocations(tokens, &(struct tokens_revocations){is_hash, &find(tokens, revoked[i])->line_hash, true},
+                                  1000);
+    }
+    ck_assert_str_eq(tokens_peer(tokens), "p-2-0123456789ab");
+    tokens_close(tokens);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_path, remove_path);
     tcase_add_test(tcase, lines_give_tokens_roles_and_names);
@@ -557,6 +656,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, limits_hold_at_their_edges);
     tcase_add_test(tcase, a_file_that_cannot_be_read_is_told);
     tcase_add_test(tcase, change_counts_once_two_polls_have_read_it);
+    tcase_add_test(tcase, state_follows_each_file_that_is_loaded);
+    tcase_add_test(tcase, log_tells_what_a_reload_has_left);
+    tcase_add_test(tcase, file_is_loaded_once_a_lack_of_descriptors_has_passed);
+    tcase_add_test(tcase, optional_tokens_are_reported_each_minute_with_the_requests_without_one);
+    tcase_add_test(tcase, node_sends_the_first_unrevoked_peer_token_while_all_are_held_back);
 }
 
 CHECK_MAIN(add_tests)

@@ -271,6 +271,23 @@ START_TEST(damaged_snapshot_is_rejected_or_describes_another_table) {
 }
 END_TEST
 
+START_TEST(hash_that_begins_like_a_revoked_one_is_not_revoked) {
+    const struct token_entry entry = {.kind = TOKEN_ENTRY_REVOKE, .hash = {{1, 2, 3, 4, 5, 7}}};
+    ck_assert(token_table_apply(table, &entry, 1, 0));
+    struct token_hash similar = {{1, 2, 3, 4, 5, 6}};
+    ck_assert(!token_table_is_revoked(table, &similar) && !token_table_find_id(table, similar.bytes, &similar));
+}
+END_TEST
+
+START_TEST(repeated_final_revocation_leaves_the_first_as_it_is) {
+    table->revoked_max = 0;
+    ck_assert(issue(1) && revoke_finally(1) && revoke_finally(1));
+    const struct token_hash hash = make_hash(1);
+    const struct token_revocation *revocation = token_table_next_revocation(table, &hash, nullptr);
+    ck_assert(revocation->was_issued && revocation->index == 2);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, entries_have_exact_texts_and_public_ones_no_hash, 0, 5);
@@ -284,6 +301,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, snapshot_has_the_documented_bytes);
     tcase_add_test(tcase, frozen_table_ignores_later_changes);
     tcase_add_test(tcase, damaged_snapshot_is_rejected_or_describes_another_table);
+    tcase_add_test(tcase, hash_that_begins_like_a_revoked_one_is_not_revoked);
+    tcase_add_test(tcase, repeated_final_revocation_leaves_the_first_as_it_is);
 }
 
 CHECK_MAIN(add_tests)

@@ -333,6 +333,79 @@ START_TEST(halted_follower_forwards_only_changes_of_the_tokens) {
 }
 END_TEST
 
+/* -- Changes that must wait or fail -- */
+
+START_TEST(node_decides_the_lifetime_and_the_expiry) {
+    form();
+    const struct token_entry lasting = {.kind = TOKEN_ENTRY_ISSUE, .role = "read", .ttl_ms = 5};
+    assert_result(client_await(tokens_change(cluster, leader, &lasting, nullptr)), "null");
+    assert_result(client_await(tokens_issue(cluster, leader, &ISSUED_TOKEN, 1)), "null"); /* Its time has passed. */
+    const struct token_entry expiry = {.kind = TOKEN_ENTRY_EXPIRE};
+    assert_problem(client_await(tokens_change(cluster, leader, &expiry, nullptr)), PROBLEM_BAD_REQUEST, false);
+}
+END_TEST
+
+START_TEST(leader_appends_one_entry_for_an_expiry_and_none_before) {
+    form();
+    client_await(tokens_issue(cluster, leader, &ISSUED_TOKEN, member_utc_ms(&cluster->members[leader]) + 25'000));
+    client_await(tokens_issue(cluster, leader, &FILE_TOKEN, 0));
+    const struct node *node = cluster_node(cluster, leader);
+    const uint64_t changes = node->applier.token_changes;
+    cluster->network_ms = 20;
+    cluster_run(cluster, 24'000);
+    ck_assert_uint_eq(node->applier.token_changes, changes);
+    cluster_run(cluster, 3 * TOKEN_CHANGES_EXPIRY_MS);
+    ck_assert_uint_eq(node->applier.token_changes, changes + 1);
+}
+END_TEST
+
+START_TEST(token_issues_no_heir_in_the_turn_of_its_revocation) {
+    form();
+    tokens_revoke(cluster, leader, &FILE_TOKEN);
+    const struct token_entry heir = {.kind = TOKEN_ENTRY_ISSUE, .hash = ISSUED_TOKEN.token, .role = "admin"};
+    assert_problem(client_await(tokens_change(cluster, leader, &heir, &FILE_TOKEN)), PROBLEM_NOT_READY, false);
+    assert_everywhere(&ISSUED_TOKEN, NODE_CREDENTIAL_UNKNOWN);
+}
+END_TEST
+
+START_TEST(change_follows_the_leadership_that_is_being_transferred) {
+    form();
+    cluster->network_ms = 20;
+    cluster_transfer(cluster, leader, follower);
+    cluster_settle(cluster);
+    assert_result(client_await(tokens_revoke(cluster, leader, &FILE_TOKEN)), "null");
+    ck_assert_uint_eq(cluster_leader(cluster), follower);
+}
+END_TEST
+
+START_TEST(only_the_leader_accepts_a_change_before_the_level_is_committed) {
+    cluster_set_levels_unknown(cluster, 0, 1);
+    form();
+    cluster->members[follower].hold_writes = cluster->members[third].hold_writes = true;
+    cluster_upgrade(cluster);
+    while (cluster_level_newest(cluster_node(cluster, follower)) < TOKEN_LEVEL) {
+        cluster_run(cluster, 1);
+    }
+    struct client *accepted = tokens_revoke(cluster, leader, &FILE_TOKEN);
+    assert_problem(client_await(tokens_revoke(cluster, follower, &ISSUED_TOKEN)), PROBLEM_NOT_READY, false);
+    cluster->members[follower].hold_writes = cluster->members[third].hold_writes = false;
+    assert_result(client_await(accepted), "null");
+}
+END_TEST
+
+START_TEST(follower_that_may_have_missed_the_level_does_not_ask_for_an_upgrade) {
+    cluster_set_levels_unknown(cluster, 0, 1);
+    form();
+    cluster_kill(cluster, leader);
+    cluster_kill(cluster, third);
+    struct node *node = cluster_node(cluster, follower);
+    node->leader_commit = raft_last_index(node->core) + 1;
+    assert_problem(client_await(tokens_revoke(cluster, follower, &FILE_TOKEN)), PROBLEM_NOT_READY, false);
+    cluster_run(cluster, 3 * ELECTION_MS);
+    assert_problem(client_await(tokens_revoke(cluster, follower, &FILE_TOKEN)), PROBLEM_NO_LEADER, false);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, any_node_issues_and_revokes, 0, 2);
@@ -354,6 +427,12 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, revocation_that_is_truncated_has_no_effect);
     tcase_add_loop_test(tcase, repeated_forward_is_checked_again, 0, 2);
     tcase_add_test(tcase, halted_follower_forwards_only_changes_of_the_tokens);
+    tcase_add_test(tcase, node_decides_the_lifetime_and_the_expiry);
+    tcase_add_test(tcase, leader_appends_one_entry_for_an_expiry_and_none_before);
+    tcase_add_test(tcase, token_issues_no_heir_in_the_turn_of_its_revocation);
+    tcase_add_test(tcase, change_follows_the_leadership_that_is_being_transferred);
+    tcase_add_test(tcase, only_the_leader_accepts_a_change_before_the_level_is_committed);
+    tcase_add_test(tcase, follower_that_may_have_missed_the_level_does_not_ask_for_an_upgrade);
 }
 
 CHECK_MAIN(add_tests)
