@@ -6,13 +6,14 @@ import threading
 
 
 @contextlib.contextmanager
-def serve(*responses):
-    """Yields HOST:PORT of a server that sends each (status, body) once, in this order."""
+def serve(*responses, missing=None):
+    """Yields HOST:PORT of a server that sends each (status, body) once, in this order. The path `missing` gets 404 instead."""
     remaining = iter(responses)
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
-            status, body = next(remaining)
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            status, body = (404, b"{}") if self.path == missing else next(remaining)
             self.send_response(status)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()

@@ -1,0 +1,94 @@
+"""Tests raftctl token, history, revert and purge against responses that a real node does not give on demand."""
+
+import json
+import re
+import unittest
+
+import canned_node
+from raftctl import DONE, FAILED, UNKNOWN, WRONG, ctl
+
+STATUS = 200, {"machine": "hashmap"}
+FORBIDDEN = 403, {"code": "forbidden", "detail": "no access", "outcome": "rejected"}
+TOO_EARLY = 422, {"code": "invalid_command", "detail": "nothing was changed", "outcome": "rejected"}
+REVERT = "revert", "a", "--before", "5"
+
+
+def result(**members):
+    return 200, {"index": 9, "term": 1, "result": members}
+
+
+def run(arguments, *responses, code=DONE):
+    encoded = [(status, body if isinstance(body, bytes) else json.dumps(body).encode()) for status, body in responses]
+    with canned_node.serve(*encoded, missing="/v1/cluster") as endpoint:  # raftctl may first look for the leader.
+        return ctl(*arguments, "--timeout", "10s", endpoints=endpoint, given="", code=code)
+
+
+class TokenTest(unittest.TestCase):
+    def test_wrong_arguments_send_nothing(self):
+        cases = [(["list", "--role", "read"], "options of token create"), (["list", "all"], "token takes"), (["revoke"], "token takes"),
+                 (["rotate", "0123456789ab"], "token takes"), (["revoke", "0123456789aZ"], "12 hexadecimal digits"),
+                 (["revoke", "0123456789ab-"], "12 hexadecimal digits")]
+        for arguments, cause in cases:
+            self.assertIn(cause, run(["token", *arguments], code=WRONG)[1])
+
+    def test_list_is_the_default_and_marks_what_is_missing(self):
+        output = run(["token"], (200, {"tokens": [{"id": "0123456789ab", "name": "", "role": "read", "source": "file"}]}))[0]
+        self.assertEqual(output.splitlines()[1].split(), ["0123456789ab", "-", "read", "file", "never", "-"])
+
+    def test_response_without_a_secret_is_an_error(self):
+        output, errors = run(["token", "create", "ci", "--role", "read"], (201, {}), code=FAILED)
+        self.assertEqual(output, "")
+        self.assertIn("has no token", errors)
+
+    def test_response_without_json_is_no_empty_list(self):
+        self.assertIn("not a list of tokens", run(["token", "list"], (200, b"<html>"), code=FAILED)[1])
+
+    def test_unknown_outcome_of_a_creation_is_not_retried(self):
+        timeout = 504, {"code": "timeout", "detail": "too late", "outcome": "unknown"}
+        self.assertIn("an unused token, revoke it", run(["token", "create", "ci", "--role", "read"], timeout, code=UNKNOWN)[1])
+
+
+class HistoryTest(unittest.TestCase):
+    def test_missing_members_are_marked(self):
+        output, errors = run(["history", "a"], STATUS, result(entries=[7, {"key": "a", "index": 3, "utc_ms": "late"}], since=2))
+        self.assertEqual([re.split(" +", line) for line in output.splitlines()], [["0", "-", "-", "-", "deleted"], ["3", "-", "-", "a", "deleted"]])
+        self.assertEqual(errors, "raftctl: the history of this key is complete since index 2\n")
+
+    def test_failed_page_is_not_called_complete(self):
+        errors = run(["history", "a"], STATUS, result(entries=[], since=2, more=True, after="1"), FORBIDDEN, code=FAILED)[1]
+        self.assertNotIn("complete", errors)
+
+
+class RevertTest(unittest.TestCase):
+    def test_nothing_to_revert_suggests_a_prefix(self):
+        output, errors = run(["revert", "a/", "--before", "5"], STATUS, result(keys=[], restored=0, deleted=0))
+        self.assertEqual(output, "restored 0 keys and deleted 0\n")
+        self.assertIn("add --prefix", errors)
+
+    def test_result_without_keys_still_has_its_counts(self):
+        for members in {}, {"keys": 7}:
+            self.assertEqual(run([*REVERT, "--dry-run"], STATUS, result(restored=1, **members))[0], "would restore 1 key and delete 0:\n")
+
+    def test_omitted_result_is_not_taken_for_zero_keys(self):
+        for arguments in ["revert", "a/", "--before", "5", "--dry-run"], ["purge", "a"]:
+            output, errors = run(arguments, STATUS, (200, {"index": 9, "term": 1, "result_omitted": True}))
+            self.assertNotRegex(output + errors, " 0|add --prefix")
+
+    def test_exception_must_be_a_key_of_the_range(self):
+        for arguments in [*REVERT, "--except", "ab"], [*REVERT, "--prefix", "--except", "a\udcff"]:
+            self.assertIn("none of the keys to revert", run(arguments, code=WRONG)[1])
+
+    def test_rejection_gets_advice_only_if_the_history_is_too_short(self):
+        self.assertIn("choose a later --before. ", run(REVERT, STATUS, TOO_EARLY, result(entries=[], since=6), code=FAILED)[1])
+        self.assertNotIn("--before", run(REVERT, STATUS, TOO_EARLY, result(entries=[], since=5), code=FAILED)[1])
+        self.assertNotIn("--before", run(REVERT, STATUS, TOO_EARLY, FORBIDDEN, code=FAILED)[1])
+        self.assertNotIn("--before", run(REVERT, STATUS, FORBIDDEN, result(entries=[], since=6), code=FAILED)[1])
+
+    def test_purge_prints_json_and_suggests_a_prefix(self):
+        output, errors = run(["purge", "a/", "--output", "json"], STATUS, result(purged=0))
+        self.assertEqual(json.loads(output)["result"], {"purged": 0})
+        self.assertIn("add --prefix", errors)
+
+
+if __name__ == "__main__":
+    unittest.main()
