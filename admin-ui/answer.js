@@ -13,6 +13,7 @@ const longestRefusal = 1000;
 
 const outcomeWords = {
     rejected: "It was not applied.",
+    doubtful: "It was not applied, unless the browser has sent it twice because a connection broke.",
     unknown: "It may have been applied, or still may be. Query before you retry.",
 };
 
@@ -89,7 +90,7 @@ export class AnswerView {
         this.isUnknown = response.status >= 500 && parseJson(text)?.outcome !== "rejected";
         this.isTooLate = !response.ok && parseJson(text)?.code === "retry_too_late";
         const decoded = (response.ok && isJson(text) && this.decode?.(text)) || {};
-        const words = response.ok ? decoded.words || duplicateWords(text) : problemWords(text, changes);
+        const words = response.ok ? decoded.words || duplicateWords(text) : problemWords(text, changes, response.status);
         this.show(response.ok && !decoded.isError ? "fine" : "bad", facts.join(" · "), words, decoded.text ?? text);
         this.another.hidden = response.status !== 401 && !(response.status === 403 && hasToken());
     }
@@ -131,14 +132,22 @@ function describeRefusal(text) {
     return parts.map(([name, json]) => ` ${name}: ${shorten(reveal(json), longestRefusal, "see the response")}.`).join("");
 }
 
+// If a reused connection breaks, a browser silently resends the request, and shows only the second response. Its rejection
+// covers the first copy only if the cause cannot have arisen in between.
+export function findOutcome(problem, status) {
+    const isDoubtful = problem?.outcome === "rejected" && (status >= 500 || [401, 403, 429].includes(status));
+    return isDoubtful ? "doubtful" : problem?.outcome;
+}
+
 // application/problem+json in words; whatever else came is shown below as it is.
-export function problemWords(text, changes) {
+export function problemWords(text, changes, status) {
     const problem = parseJson(text);
     if (problem === undefined) return "The response did not come from raftd's API.";
     if (typeof problem?.title !== "string") return "";
     const code = problem.code ? ` (${problem.code})` : "";
     const detail = problem.detail ? ` ${prose(problem.detail).replace(/^(?!raft|etcd)[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase()).replace(/\.?$/, ".")}` : "";
-    const outcome = changes && outcomeWords[problem.outcome] ? ` ${outcomeWords[problem.outcome]}` : "";
+    const words = changes && outcomeWords[findOutcome(problem, status)];
+    const outcome = words ? ` ${words}` : "";
     const cure = problem.code === "unauthorized" || (problem.code === "forbidden" && hasToken()) ? tokenCure : "";
     return `${problem.title}${code}.${detail}${problem.refusal ? describeRefusal(text) : ""}${outcome}${cure}`;
 }

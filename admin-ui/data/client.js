@@ -1,7 +1,7 @@
 // Sends the requests of the Data tab.
 
-import { problemWords } from "../answer.js";
-import { isJson, members } from "../raw.js";
+import { findOutcome, problemWords } from "../answer.js";
+import { members, parseJson } from "../raw.js";
 import { fetchApi } from "../token.js";
 
 const timeoutMs = 20000; // Longer than the node's own timeout, whose response has the outcome.
@@ -80,8 +80,9 @@ export async function send({ method = "GET", path, headers = {}, body, isLong },
         fail(`This node did not respond.${isWrite ? " The change may have been applied. It is safe to try again." : ""}`);
     }
     const text = new TextDecoder().decode(bytes);
-    if (!response.ok && isJson(text) && JSON.parse(text)?.outcome === "rejected") recordRejection(headers);
-    if (!response.ok) fail(problemWords(text, isWrite) || `The node responded with ${response.status}.`, response.status);
+    const { ok, status } = response;
+    if (!ok && findOutcome(parseJson(text), status) === "rejected") recordRejection(headers);
+    if (!ok) fail(problemWords(text, isWrite, status) || `The node responded with ${status}.`, status);
     return { headers: response.headers, bytes, text };
 }
 

@@ -2,7 +2,7 @@
 
 import { make } from "../dom.js";
 import { dateAndTime, number, plural } from "../format.js";
-import { makeProposal, runWrite } from "./client.js";
+import { isInDoubt, makeProposal, runWrite } from "./client.js";
 import { ActionDialog, showCommand } from "./review.js";
 import { makeHint, makeNote } from "./show.js";
 
@@ -10,6 +10,8 @@ const limitWords =
     "A revert does not undo the command add. It neither brings back nor deletes a key with a TTL, " +
     "but may overwrite it with an earlier value that never expires.";
 const finalWords = "It may not be possible to undo this revert: it may be too large for the history of keys.";
+const changedWords = "Nothing was reverted, because more keys have changed.";
+const retryWords = "Keys have changed, perhaps through the first attempt.";
 
 /** @param {WriteResult} result */
 const countKeys = ({ restored, deleted }) => restored + Number(deleted);
@@ -61,7 +63,6 @@ class RevertDialog extends ActionDialog {
         super(`Revert ${"key" in range ? store.label(range.key) : folder}`);
         this.store = store;
         this.command = { op: "revert", ...range, ...(range.prefix === "" && { all: true }), before: change.index };
-        this.request = makeProposal(JSON.stringify(this.command));
         const start = `index ${number(change.index)} (${dateAndTime(change.utcMs)})`;
         this.scope = make("p", {}, `This undoes the changes at ${start} and all later ones, by any author.`);
         this.run(async () => this.showPlan(await this.runDry()));
@@ -73,23 +74,26 @@ class RevertDialog extends ActionDialog {
 
     /** @param {WriteResult} plan @param {...HTMLElement} notes */
     showPlan(plan, ...notes) {
+        const request = makeProposal(JSON.stringify(this.command));
         const count = countKeys(plan);
         const counts = make("p", {}, make("b", {}, describePlan(plan)));
-        this.body.replaceChildren(...notes, this.scope, counts, ...showKeys(this.store, plan), showCommand(this.request));
-        this.offer(count > 0 ? `Revert ${plural(count, "key")}` : null, () => this.write(plan), true);
+        this.body.replaceChildren(...notes, this.scope, counts, ...showKeys(this.store, plan), showCommand(request));
+        this.offer(count > 0 ? `Revert ${plural(count, "key")}` : null, () => this.write(request, plan), true);
     }
 
-    /** @param {WriteResult} confirmed The dry run that the user has seen. */
-    async write(confirmed) {
-        // A retry has no dry run, because the first attempt may have been applied.
-        const plan = this.isSent ? null : await this.runDry();
+    /** @param {DataRequest<string>} request @param {WriteResult} confirmed The dry run that the user has seen. */
+    async write(request, confirmed) {
+        const isRetry = isInDoubt(request);
+        // If no key can be reverted now, a retry only fetches the result of the first attempt.
+        const plan = await this.runDry().catch((error) => (isRetry && error.status === 422 ? null : Promise.reject(error)));
         const hasBecomeFinal = plan?.revertible === false && confirmed.revertible !== false;
         if (hasBecomeFinal || (plan && identifyPlan(plan) !== identifyPlan(confirmed))) {
-            return this.showPlan(plan, makeNote("warn", "Nothing was reverted, because more keys have changed."));
+            if (!isRetry) return this.showPlan(plan, makeNote("warn", changedWords));
+            if (countKeys(plan) > 0) return this.showPlan(plan, makeNote("warn", retryWords));
         }
         if (!this.node.open) return;
         this.isSent = true;
-        const result = await runWrite(this.request);
+        const result = await runWrite(request);
         if (result.isOmitted) throw new Error("The node has not kept the result. Cancel, and check the changes.");
         const words = `Restored ${plural(result.restored, "key")} and deleted ${plural(result.deleted, "key")}.`;
         this.body.replaceChildren(make("div", { role: "alert" }, makeNote("fine", words)), ...showKeys(this.store, result));

@@ -7,7 +7,7 @@ import tempfile
 import urllib.request
 
 from credentials import bearer
-from data import LOSE_NEXT_RESPONSE, UNSAFE_TEXTS, DataCase
+from data import LOSE_NEXT_RESPONSE, LOSE_NEXT_WRITE, UNSAFE_TEXTS, DataCase
 from webdriver import PATIENCE, wait_for
 
 ADMIN, BILLING, AUDITOR = "admin-token-0123", "billing-token-01", "auditor-token-01"
@@ -179,6 +179,27 @@ class Changes(ChangesCase):
         self.confirm("Close")
         self.assertEqual({**before, "app/lock": 1}, self.read_all())
         self.wait_until_equal("111 keys", lambda: self.browser.text("#data .count"))
+
+    def test_the_retry_of_a_revert_shows_later_changes(self) -> None:
+        self.put("app/a", 1)
+        self.open_data("/?changes")
+        self.open_change(1)
+        self.press("Revert the folder")
+        self.wait_for_dialog("delete 1 key")
+        self.browser.run(LOSE_NEXT_WRITE)
+        self.press("Revert 1 key")
+        self.wait_for_dialog("may have been applied")
+        self.put("app/b", 2)
+        self.press("Revert 1 key")
+        self.wait_for_dialog("Keys have changed, perhaps through the first attempt.")
+        self.assertEqual({"app/a": 1, "app/b": 2}, self.read_all())
+
+        self.browser.run(LOSE_NEXT_RESPONSE)
+        self.press("Revert 2 keys")
+        self.wait_for_dialog("may have been applied")
+        self.propose({"op": "purge", "key": "app/a"})  # Any further dry run is rejected.
+        self.press("Revert 2 keys")
+        self.wait_for_dialog("Restored 0 keys and deleted 2 keys.")
 
     def test_a_revert_says_that_it_overwrites_a_key_with_a_ttl_and_is_not_blamed_on_another_client(self) -> None:
         self.propose({"op": "put", "key": "a", "value": "old"}, {"op": "set", "key": "a", "value": "new", "ttl_ms": 600_000})

@@ -35,6 +35,16 @@ button.click();
 return true;
 """
 
+# Fails the page's next write other than a dry run, before it reaches the node.
+LOSE_NEXT_WRITE = """
+const real = fetch;
+window.fetch = async (path, how) => {
+    if (!how.headers["Idempotency-Key"] || /"dry_run"/.test(how.body)) return real(path, how);
+    window.fetch = real;
+    throw new TypeError();
+};
+"""
+
 # Sends the page's next write other than a dry run, but drops its response.
 LOSE_NEXT_RESPONSE = """
 const real = fetch;

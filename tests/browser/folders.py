@@ -2,7 +2,7 @@
 
 import json
 
-from data import LOSE_NEXT_RESPONSE, DataCase
+from data import LOSE_NEXT_RESPONSE, LOSE_NEXT_WRITE, DataCase
 from etcd_members import encode
 
 # Proposes the argument just before the page's next write, after the page's last check.
@@ -14,16 +14,6 @@ window.fetch = async (path, how) => {
         await real("v1/propose", { method: "POST", body: command });
     }
     return real(path, how);
-};
-"""
-
-# Fails the page's next write before it reaches the node.
-LOSE_NEXT_WRITE = """
-const real = fetch;
-window.fetch = async (path, how) => {
-    if (!how.headers["Idempotency-Key"]) return real(path, how);
-    window.fetch = real;
-    throw new TypeError();
 };
 """
 
@@ -131,7 +121,8 @@ class FailedImports(DataCase):
         self.choose_keys(2534)
         self.browser.run(REJECT_SECOND_WRITE)
         self.import_and_close(2534, "The state is full")
-        self.wait_for_words("#data .result-words", "only 2,000 of 2,534 keys. The state is full. It was not applied.")
+        self.wait_for_words("#data .result-words", "only 2,000 of 2,534 keys. It may have written 534 more. The state is full. "
+                                                   "It was not applied, unless the browser has sent it twice")
         self.assertEqual(2000, self.query({"op": "count"})["count"])
 
     def test_write_without_a_response_is_in_doubt(self) -> None:

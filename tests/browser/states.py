@@ -489,7 +489,7 @@ class DesignedStates(PageCase):
         self.open_page()
         result = self.send("propose", '{"op":"put","key":"a","value":1}')
         self.assertEqual("No leader (no_leader). Node 1 knows no leader in term 5; an election may be under way. "
-                         "It was not applied.", result["problem"])
+                         "It was not applied, unless the browser has sent it twice because a connection broke.", result["problem"])
         self.browser.run("document.getElementById('consistency').value = 'stale'")
         self.assertTrue(self.send("query", '{"op":"count"}')["outcome"].startswith("200 OK"))
         self.browser.take_log("browser")
