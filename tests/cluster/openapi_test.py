@@ -38,7 +38,6 @@ QUERIES = [
 ]
 HISTORY_COMMANDS = [
     ("Revert", {"op": "revert", "prefix": "", "all": True, "before": 3, "dry_run": True, "except": ["a"]}),
-    ("Revert", {"op": "revert", "key": "a", "before_ms": 2**50}),
     ("Purge", {"op": "purge", "key": "a"}),
     ("Purge", {"op": "purge", "prefix": "z", "all": False}),
 ]
@@ -142,7 +141,9 @@ class OpenapiTest(ClusterTest):
         self.node.propose({"op": "txn", "then": [{"op": "put", "key": "d", "value": 1}, {"op": "delete", "key": "d"},
                                                  {"op": "put", "key": "e", "value": 1}, {"op": "touch", "key": "e", "ttl_ms": HOUR},
                                                  {"op": "put", "key": "f", "value": 1}]})  # Each kind of change, for the history.
-        for method, union, name, body in CASES + HISTORY_CASES:
+        since_ms = self.node.query({"op": "history", "key": "f"}).json()["result"]["since_ms"]
+        by_time = ("propose", "Command", "Revert", {"op": "revert", "key": "absent", "before_ms": since_ms})
+        for method, union, name, body in [*CASES, by_time, *HISTORY_CASES]:
             self.assertTrue(self.is_a(f"Hashmap{union}", body) and self.is_a(f"Hashmap{name}", body), body)
             for _ in range(2):  # The second result of most commands has other members.
                 response = getattr(self.node, method)(body)

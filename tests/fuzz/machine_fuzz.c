@@ -85,8 +85,7 @@ static bool is_reported_by_check_only(const struct bytes *why) {
 /* Returns true if `why` says that the keys or their history do not allow a valid command. */
 static bool is_rejected_by_state(const struct bytes *why) {
     return strstr(why->data, "add needs") != NULL || strstr(why->data, "the sum would") != NULL ||
-           strstr(why->data, "the key holds") != NULL || strstr(why->data, "the history is complete only") != NULL ||
-           strstr(why->data, "the log ends at") != NULL;
+           strstr(why->data, "the key holds") != NULL || strstr(why->data, "nothing was changed: ") != NULL;
 }
 
 /* What check accepts apply does, but for commands that the cluster is too old for, which never get there, and for what a

@@ -116,6 +116,7 @@ bool key_history_plan_make(const struct hashmap *map, const struct hashmap_comma
         .range = {.key = {command->key.bytes, command->key.size}, .is_prefix = command->kind->by_prefix}};
     read_except(revert->except, out_plan);
     const uint64_t first = revert->by_time ? find_first_index(history, &out_plan->range, revert->before) : revert->before;
+    out_plan->is_in_future = first == UINT64_MAX && revert->before > history->stamp.utc_ms + KEY_HISTORY_CLOCK_SKEW_MS;
     out_plan->loss = key_history_find_loss(history, &out_plan->range);
     const struct key_history_mark lost = out_plan->loss.mark;
     if (first <= lost.index || (revert->by_time && revert->before <= lost.utc_ms)) {
@@ -125,6 +126,34 @@ bool key_history_plan_make(const struct hashmap *map, const struct hashmap_comma
     keep_first_changes(out_plan);
     find_writes(map, out_plan);
     return true;
+}
+
+/* Returns 0 if the change's key is in the folder, whose name may lack its slash. */
+static int compare_folder(const void *left, const void *right) {
+    const struct json_span folder = *(const struct json_span *)left;
+    const struct json_span key = key_history_change_key(*(const struct key_history_change *const *)right);
+    const int order = json_span_compare(folder, (struct json_span){key.data, MIN(key.size, folder.size)});
+    if (order != 0 || (folder.size > 0 && folder.data[folder.size - 1] == '/')) {
+        return order;
+    }
+    return key.size > folder.size ? '/' - (unsigned char)key.data[folder.size] : 1;
+}
+
+static bool is_known_key(const struct hashmap *map, struct json_span key) {
+    return cow_tree_get(&map->now.tree, key.data, key.size) != nullptr ||
+           find_first_index(map->history, &(struct key_history_range){.key = key}, 0) != UINT64_MAX;
+}
+
+const struct json_span *key_history_plan_find_excepted_folder(const struct hashmap *map,
+                                                              const struct key_history_plan *plan) {
+    for (size_t i = 0; i < plan->range.except_count; i++) {
+        const struct json_span *name = &plan->except[i];
+        if (bsearch(name, plan->writes, plan->write_count, sizeof *plan->writes, compare_folder) != nullptr &&
+            !is_known_key(map, *name)) {
+            return name;
+        }
+    }
+    return nullptr;
 }
 
 void key_history_plan_clear(struct key_history_plan *plan) {

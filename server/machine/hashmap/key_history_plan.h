@@ -5,11 +5,15 @@
 #include "server/machine/hashmap/hashmap.h"
 #include "server/machine/hashmap/key_history_walk.h"
 
+/* A client's clock may be so far ahead of the leader's. */
+constexpr uint64_t KEY_HISTORY_CLOCK_SKEW_MS = 60000;
+
 struct key_history_plan {
     struct key_history_range range;
     struct json_span except[HASHMAP_EXCEPT_KEYS_MAX];
     char *except_bytes;
     struct key_history_loss loss;
+    bool is_in_future; /* No change has reached the time of the revert, which is far ahead of the leader's clock. */
     /* An unrecorded change from this index on may belong to what is undone. */
     uint64_t unrecorded_from;
 
@@ -30,6 +34,9 @@ struct key_history_plan {
  * either case. */
 bool key_history_plan_make(const struct hashmap *map, const struct hashmap_command *command,
                            struct key_history_plan *out_plan);
+/* Returns a name in "except" that is no key, present or past, but a folder in which the plan writes; or nullptr. */
+const struct json_span *key_history_plan_find_excepted_folder(const struct hashmap *map,
+                                                              const struct key_history_plan *plan);
 void key_history_plan_clear(struct key_history_plan *plan);
 
 #endif

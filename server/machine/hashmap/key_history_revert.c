@@ -41,6 +41,25 @@ static enum machine_verdict refuse_revert(const struct key_history_loss *loss, s
     return MACHINE_REFUSED;
 }
 
+/* Rejects a plan that would do more or less than its author has meant. */
+static enum machine_verdict check_plan(const struct hashmap *map, const struct key_history_plan *plan,
+                                       struct machine_output why) {
+    if (plan->is_in_future) {
+        char time[UTC_TEXT_SIZE];
+        utc_text(map->history->stamp.utc_ms, time);
+        operation_format(why, "nothing was changed: that time is in the future; the leader's time is %" PRIu64 " (%s)",
+                         map->history->stamp.utc_ms, time);
+        return MACHINE_REFUSED;
+    }
+    const struct json_span *folder = key_history_plan_find_excepted_folder(map, plan);
+    if (folder != nullptr) {
+        operation_say(why, "nothing was changed: \"except\" takes whole keys, but has the folder ");
+        say_quoted(why, *folder);
+        return MACHINE_REFUSED;
+    }
+    return MACHINE_DONE;
+}
+
 /* -- The keys in which a revert cannot undo everything -- */
 
 struct skipped {
@@ -156,7 +175,7 @@ enum machine_verdict key_history_revert(struct hashmap *map, const struct hashma
     }
     struct key_history_plan plan;
     const enum machine_verdict verdict =
-        key_history_plan_make(map, command, &plan) ? MACHINE_DONE : refuse_revert(&plan.loss, result);
+        key_history_plan_make(map, command, &plan) ? check_plan(map, &plan, result) : refuse_revert(&plan.loss, result);
     if (verdict == MACHINE_DONE) {
         write_result(map, &plan, result);
         if (!command->revert.dry_run) {

@@ -89,6 +89,15 @@ static void write_txn(struct history_sim *history, struct json_writer *writer) {
     json_write_array_end(writer);
 }
 
+static const char *pick_key_with_prefix(struct history_sim *history, const char *prefix) {
+    for (;;) {
+        const char *key = PICK_FROM(history, keys);
+        if (strncmp(key, prefix, strlen(prefix)) == 0) {
+            return key;
+        }
+    }
+}
+
 /* Aims at an entry that was appended lately, or just behind it. */
 static void write_revert(struct history_sim *history, struct json_writer *writer) {
     const uint64_t reach = MIN(history->appended_count, UINT64_C(4) << history_sim_pick(history, 7));
@@ -96,10 +105,11 @@ static void write_revert(struct history_sim *history, struct json_writer *writer
         &history->appended[history->appended_count - 1 - history_sim_pick(history, reach)];
     const bool has_except = history_sim_pick(history, 3) == 0;
     if (has_except) {
-        json_write_member_text(writer, "prefix", PICK_FROM(history, prefixes));
+        const char *prefix = PICK_FROM(history, prefixes);
+        json_write_member_text(writer, "prefix", prefix);
         json_write_member_array_begin(writer, "except");
-        json_write_text(writer, "ha/1");
-        json_write_text(writer, PICK_FROM(history, keys));
+        json_write_text(writer, pick_key_with_prefix(history, prefix));
+        json_write_text(writer, pick_key_with_prefix(history, prefix));
         json_write_array_end(writer);
     } else {
         write_range(history, writer);

@@ -2,6 +2,7 @@
 #include "parts.h"
 
 #include "server/machine/btree/cow_cursor.h"
+#include "server/machine/hashmap/key_history_plan.h"
 #include "server/machine/key_source.h"
 #include "server/sessions/stamp.h"
 
@@ -107,7 +108,9 @@ static enum machine_verdict apply_revert(struct history_sim *history, void *stat
     (void)json_member_uint64(command, "before_ms", UINT64_MAX, &before_ms);
     /* An index beyond the entry's own was that of an entry which a new leader has overwritten. */
     const bool is_in_log = before_ms != UINT64_MAX || revert.first <= entry->id.index;
-    const bool is_covered = is_in_log && revert.first >= listing.since && before_ms >= listing.since_ms;
+    const bool is_in_future =
+        revert.first == UINT64_MAX && before_ms > history->model.stamp.utc_ms + KEY_HISTORY_CLOCK_SKEW_MS;
+    const bool is_covered = is_in_log && !is_in_future && revert.first >= listing.since && before_ms >= listing.since_ms;
     const enum machine_verdict verdict = apply_entry(state, entry, result);
     if (verdict == MACHINE_REFUSED) {
         ck_assert_msg(!is_covered, "the revert at %" PRIu64 " is rejected without a cause: %.*s", entry->id.index,
