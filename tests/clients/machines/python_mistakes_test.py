@@ -86,7 +86,16 @@ class PythonMistakesTest(ServiceTest):
                 credit_each()
             notify(list)
             return list(credit_each(state, ["seller"]))
-        self.assertEqual(service.sandbox().propose({"op": "shadowed"}), ["seller"])
+
+        @service.command
+        def imported(state: State) -> Any:
+            def notify() -> None:
+                from builtins import list as credit_each
+                credit_each()
+            notify()
+            return list(credit_each(state, ["seller"]))
+        for op in "shadowed", "imported":
+            self.assertEqual(service.sandbox().propose({"op": op}), ["seller"])
 
     def test_machine_applies_a_stored_command_as_it_always_has_but_its_sandbox_rejects_it(self) -> None:
         machine = Machine("test")

@@ -7,6 +7,7 @@ import textwrap
 import warnings
 from collections.abc import Callable, Coroutine, Iterator
 from threading import get_ident
+from types import CodeType
 from typing import Any
 
 from ._errors import Rejected
@@ -67,6 +68,12 @@ def reject_dropped_generators(handler: Callable[..., object]) -> None:
                 functions.append(callee)
 
 
+def _list_variables(code: CodeType) -> set[str]:
+    """Returns the local names of a function, and of those that it defines."""
+    inner = (_list_variables(constant) for constant in code.co_consts if isinstance(constant, CodeType))
+    return {*code.co_varnames, *code.co_cellvars}.union(*inner)
+
+
 def _list_calls(function: Any) -> Iterator[tuple[Any, bool]]:
     """Yields each global or enclosed object that a function calls by its name, and whether it drops the result."""
     try:
@@ -74,8 +81,7 @@ def _list_calls(function: Any) -> Iterator[tuple[Any, bool]]:
         variables = inspect.getclosurevars(function)
     except (OSError, SyntaxError, TypeError, ValueError):  # A service also runs without readable sources.
         return
-    bound = {node.arg for node in nodes if isinstance(node, ast.arg)}
-    bound |= {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
+    bound = _list_variables(function.__code__)
     names = {name: value for name, value in {**variables.globals, **variables.nonlocals}.items() if name not in bound}
     statements = {node.value for node in nodes if isinstance(node, ast.Expr)}
     for node in nodes:
