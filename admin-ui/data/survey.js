@@ -69,9 +69,10 @@ export function resolveValue({ value, isUntyped, at }, old, file) {
     const type = isUntyped && old?.value?.isJson ? nameType(old.value.text) : "text";
     if (type === "text") return value;
     if (!file.hasGuards) fail(`the key holds ${type}, which text can replace only after the cluster's upgrade`, at);
-    const fits = findError(value.text) === null && nameType(value.text) === type;
+    const text = value.text?.replace(/^\ufeff/, "") ?? "";
+    const fits = findError(text) === null && nameType(text) === type;
     if (!fits) fail(`the key holds ${type}, but the text does not; to change the type, import a JSON object`, at);
-    return { text: value.text.trim(), isJson: true };
+    return { text: text.trim(), isJson: true };
 }
 
 /**

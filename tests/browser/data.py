@@ -547,7 +547,8 @@ class HashmapData(DataCase):
         self.choose_file(b"k0000=false\nlock=other")
         self.wait_for_words("dialog[open]", "Line 2: the key has a TTL in the cluster")
         self.assertFalse(self.browser.run(PRESS_BUTTON, "Import"))
-        self.choose_file(json.dumps([{"key": key, "flags": flags, "value": "ZmFsc2U="}
+        value = base64.b64encode("\ufefffalse".encode()).decode()
+        self.choose_file(json.dumps([{"key": key, "flags": flags, "value": value}
                                      for key, flags in (("k1199", 0), ("late", 0), ("job/.lock", 0x2DDCCBC058A50C18))]).encode())
         self.wait_for_words("dialog[open]", "leaves out 1 key of Consul's locks")
         self.propose({"op": "set", "key": "late", "value": "holder", "ttl_ms": 600_000})
