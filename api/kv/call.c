@@ -151,8 +151,8 @@ static const struct {
 
 static bool reject_unknown(enum kv_method method, const struct target_pair *pair, struct problem *out_problem) {
     static const char *const known[] = {
-        [KV_GET] = "GET takes prefix, history, whole, first, keys, limit, after, usage, cursor, watch, meta, wait, "
-                   "consistency, min_index, pretty, timeout and forward",
+        [KV_GET] = ("GET takes prefix, history, whole, first, keys, limit, after, usage, cursor, watch, meta, wait, "
+                    "consistency, min_index, pretty, timeout and forward"),
         [KV_PUT] = "PUT takes ttl, wait, session, seq, trace, pretty, timeout and forward; the value is the body",
         [KV_DELETE] = "DELETE takes prefix, all, wait, session, seq, trace, pretty, timeout and forward"};
     const char *advice = known[method];
