@@ -9,6 +9,7 @@ fuzz_uses_snapshot := $(uses_storage)
 fuzz_helpers_routes := $(BUILD)/tests/unit/api/fake_node.o $(BUILD)/tests/fuzz/tokens_held.o
 fuzz_helpers_http := $(BUILD)/tests/fuzz/tokens_held.o
 fuzz_uses_routes := $(uses_api)
+fuzz_libs_routes := -Wl,--wrap=node_change_tokens
 fuzz_uses_calls := $(uses_api)
 fuzz_helpers_calls := $(BUILD)/tests/unit/api/fake_node.o
 fuzz_uses_wire := $(uses_api)
@@ -29,6 +30,17 @@ fuzz_uses_query := $(uses_api)
 fuzz_uses_kv := $(uses_api)
 fuzz_uses_vector := machine storage json base
 fuzz_uses_ndjson := $(uses_api)
+fuzz_uses_checkup := $(uses_api)
+fuzz_uses_downtimes := $(uses_server)
+fuzz_uses_sync := $(uses_raftctl)
+fuzz_uses_responses := $(uses_raftctl)
+fuzz_libs_responses := -Wl,--wrap=exchange_run,--wrap=exchange_sleep,--wrap=isatty
+# The sql target links the sources of sqlite.so, so that it can call their tokenizer.
+fuzz_uses_sql := json base
+fuzz_helpers_sql := $(patsubst %.c,$(BUILD)/%.o,$(wildcard server/machine/sqlite/*.c))
+fuzz_libs_sql := -lsqlite3 -lm
+$(fuzz_helpers_sql): private ALL_CFLAGS += -I$(BUILD)/include
+$(fuzz_helpers_sql): $(BUILD)/include/raftd/machine.h
 # The json target compares raftd's parser with cJSON on the same input.
 fuzz_libs_json := -lm
 fuzz_helpers_message := $(BUILD)/tests/fuzz/message_drawn.o

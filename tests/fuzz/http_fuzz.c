@@ -9,6 +9,7 @@
 #include "api/http/route.h"
 #include "api/route_table.h"
 #include "api/http/target.h"
+#include "api/http/user_token.h"
 
 #include "server/base/memory.h"
 #include "server/peers/response_head.h"
@@ -161,6 +162,24 @@ static void check_authorization(const char *text, size_t size) {
     credentials_clear(&credentials);
 }
 
+/* The token of one of etcd's users keeps its fields when it is issued again, and is then valid under that key alone. */
+static void check_user_token(const char *text, size_t size) {
+    static const char key[USER_TOKEN_KEY_SIZE] = "one", other_key[USER_TOKEN_KEY_SIZE] = "other";
+    struct user_token token = {}, again = {};
+    char name[TOKENS_TOKEN_MAX + 1] = "", name_again[TOKENS_TOKEN_MAX + 1] = "";
+    user_token_read((struct json_span){text, size}, &token, name);
+    if (name[0] == '\0') {
+        return;
+    }
+    char *issued = user_token_issue(key, json_span_of(name), &token);
+    user_token_read(json_span_of(issued), &again, name_again);
+    require(again.revision == token.revision && again.issued_s == token.issued_s && again.kind == token.kind &&
+                strcmp(name, name_again) == 0,
+            "a user's token changes on a round trip");
+    require(user_token_verify(key, &again, name) && !user_token_verify(other_key, &again, name), "a wrong signature");
+    free(issued);
+}
+
 static void check_answer_head(const char *text, size_t size) {
     struct response_head head;
     if (response_head_parse(text, size, &head) == RESPONSE_HEAD_COMPLETE) {
@@ -177,6 +196,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     check_status(text, size);
     check_host(text, size);
     check_authorization(text, size);
+    check_user_token(text, size);
     check_answer_head(text, size);
     require(duration_parse(text, size, 60000) <= 60000, "a duration out of range");
     free(text);

@@ -3,7 +3,9 @@
  * restored instead. A line such as {"by":"a","history_bytes":500,"utc_ms":1} is a stamp for the history of keys. */
 #include "server/base/level.h"
 #include "server/json/utf8.h"
+#include "server/machine/btree/cow_tree.h"
 #include "server/machine/etcd/scope.h"
+#include "server/machine/key_condition.h"
 #include "server/machine/operation.h"
 #include "server/machine/traits.h"
 #include "tests/fuzz/check_here.h"
@@ -27,6 +29,7 @@ struct subject {
     struct bytes frozen_bytes; /* What the view wrote when it was taken. */
     uint64_t index;
     bool raised;
+    bool is_restored; /* The state comes from the input. */
     uint64_t time_ms;
     uint64_t history_bytes;   /* The budget in the last stamp. */
     struct json_span watched; /* A query that is asked before and after each command; `data` NULL: none yet. */
@@ -88,6 +91,46 @@ static bool is_rejected_by_state(const struct bytes *why) {
            strstr(why->data, "the key holds") != NULL || strstr(why->data, "nothing was changed: ") != NULL;
 }
 
+/* Returns 1 or 0 if a valid command can wait for a condition, which holds or not, and otherwise -1. */
+static int test_condition(const struct subject *subject, struct json_span command) {
+    const struct machine_traits *traits = machine_traits_of(subject->machine);
+    struct operation_text key;
+    struct key_condition condition;
+    if (subject->machine != machine_hashmap() || !subject->raised || !traits->find_condition(command, &key, &condition)) {
+        return -1;
+    }
+    const struct pair *pair =
+        cow_tree_get(traits->key_source->tree(subject->state), condition.key.data, condition.key.size);
+    const struct key_entry entry =
+        pair != nullptr ? traits->key_source->decode(subject->state, pair) : (struct key_entry){};
+    return key_condition_holds(&condition, pair != nullptr ? &entry : nullptr);
+}
+
+/* A write with `wait` would otherwise wait in vain, or be proposed again and again. */
+static void check_condition(const struct subject *subject, struct json_span command, const struct bytes *result,
+                            int holds) {
+    const struct json_span span = {result->data, result->size};
+    const char *outcome = machine_traits_of(subject->machine)->read_outcome(command, span).name;
+    ck_assert_msg((outcome != nullptr && strcmp(outcome, "condition_failed") == 0) == (holds == 0),
+                  "a command has another condition than that for which it waits: %s", result->data);
+}
+
+/* A node that has restored `before` must apply a command with the same result, and reach the same state. */
+static void check_restored_twin(struct subject *subject, const struct bytes *before, struct json_span command,
+                                const struct bytes *result) {
+    struct subject twin = {.machine = subject->machine, .state = subject->machine->create()};
+    struct source source = {.data = before->data, .size = before->size, .step = SIZE_MAX};
+    struct bytes again = bytes_empty();
+    ck_assert_msg(twin.machine->restore(twin.state, source_input(&source), bytes_output(&again)), "%s", again.data);
+    twin.machine->raise(twin.state, LEVEL_NEWEST, 1);
+    twin.machine->advance(twin.state, subject->time_ms);
+    twin.machine->apply(twin.state, subject->index, command.data, command.size, bytes_output(&again));
+    ck_assert_msg(bytes_equal(result, &again), "a restored node has another result: %s; %s", result->data, again.data);
+    require_equal(snapshot(subject), snapshot(&twin), "a restored node has another state");
+    free(again.data);
+    twin.machine->destroy(twin.state);
+}
+
 /* What check accepts apply does, but for commands that the cluster is too old for, which never get there, and for what a
  * transaction would have to read, which no input here is long enough for. Apply does more: a log may hold what earlier
  * versions accepted. */
@@ -100,6 +143,7 @@ static void run_command(struct subject *subject, struct json_span text) {
         return;
     }
     struct bytes before = snapshot(subject);
+    const int holds = checked == MACHINE_DONE ? test_condition(subject, text) : -1;
     enum machine_verdict applied =
         subject->machine->apply(subject->state, ++subject->index, text.data, text.size, bytes_output(&result));
     bool by_state = applied == MACHINE_REFUSED && checked == MACHINE_DONE && is_rejected_by_state(&result);
@@ -114,6 +158,12 @@ static void run_command(struct subject *subject, struct json_span text) {
                       "check and apply refuse for different reasons: %s; %s", why.data, result.data);
         require_equal(before, snapshot(subject), "a refused command has changed the state");
     } else {
+        if (holds >= 0) {
+            check_condition(subject, text, &result, holds);
+        }
+        if (subject->machine == machine_hashmap() && subject->raised && !subject->is_restored) {
+            check_restored_twin(subject, &before, text, &result);
+        }
         free(before.data);
     }
     const struct machine_traits *traits = machine_traits_of(subject->machine);
@@ -186,6 +236,31 @@ static void pass_time(struct subject *subject, size_t size) {
     }
 }
 
+/* Appends the entries of a page of the whole history. Returns false on the last page, and otherwise updates `after`. */
+static bool append_history(const struct subject *subject, unsigned limit, char after[static 32], struct bytes *entries) {
+    char query[128];
+    (void)snprintf(query, sizeof query, "{\"op\":\"history\",\"prefix\":\"\",\"limit\":%u,\"after\":\"%s\"}", limit, after);
+    struct bytes result = asked(subject, json_span_of(query));
+    const struct json_span page = {result.data, result.size};
+    struct json_span list, entry;
+    ck_assert_msg(json_member(page, "entries", &list), "a page has no entries: %s", result.data);
+    for (struct json_cursor cursor = json_open(list); json_next_element(&cursor, &entry);) {
+        bytes_append(entries, entry.data, entry.size);
+    }
+    const bool has_more = json_member_text(page, "after", after, 32) > 0;
+    ck_assert(has_more == json_member_true(page, "more"));
+    free(result.data);
+    return has_more;
+}
+
+static struct bytes list_history(const struct subject *subject, unsigned limit) {
+    struct bytes entries = bytes_empty();
+    char after[32] = "18446744073709551615";
+    while (append_history(subject, limit, after, &entries)) {
+    }
+    return entries;
+}
+
 /* Lists, reverts, purges and evicts a restored history. */
 static void use_history(struct subject *subject) {
     static const char *const lines[] = {"{\"op\":\"history\",\"prefix\":\"\"}", "{\"op\":\"revertible\",\"prefix\":\"\"}",
@@ -193,7 +268,7 @@ static void use_history(struct subject *subject) {
                                         "{\"op\":\"purge\",\"prefix\":\"b\"}",
                                         "{\"by\":\"\",\"history_bytes\":100,\"utc_ms\":1}"};
     subject->index = INT64_MAX - 100;
-    subject->raised = true;
+    subject->raised = subject->is_restored = true;
     subject->history_bytes = UINT64_MAX;
     subject->machine->raise(subject->state, LEVEL_NEWEST, subject->index);
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
@@ -250,6 +325,9 @@ static void run_lines(const struct machine *machine, bool raised, const char *da
         line = line_end + 1;
     }
     subject_release(&subject);
+    if (raised && machine == machine_hashmap()) {
+        require_equal(list_history(&subject, 2), list_history(&subject, 1000), "the size of the pages changes the history");
+    }
     struct bytes last = snapshot(&subject);
     ck_assert_msg(run_restore(machine, last.data, last.size), "a snapshot is refused");
     free(last.data);

@@ -370,6 +370,14 @@ static void mark_withdrawn(raft_index previous_last) {
 
 enum { ENTRIES_MAX = 7 };
 
+#define TOKEN_HASH "\"hash\":\"abababababababababababababababababababababababababababababababab\""
+
+static const char *const token_entries[] = {
+    "{\"token\":\"issue\"," TOKEN_HASH ",\"name\":\"ci\",\"role\":\"read\",\"expires_ms\":7,\"ttl_ms\":2}",
+    "{\"token\":\"revoke\"," TOKEN_HASH "}",
+    "{\"token\":\"revoke_line\"," TOKEN_HASH ",\"incarnation\":\"" PEER_INCARNATION "2\"}",
+    "{\"token\":\"withdraw\"," TOKEN_HASH ",\"index\":3}"};
+
 static void receive_append(void) {
     static const char *const commands[] = {"{\"op\":\"put\",\"key\":\"a\",\"value\":1}",
                                            "{\"op\":\"put\",\"key\":\"b\",\"value\":[1e2,\"\\u0000\"]}",
@@ -414,6 +422,7 @@ static void receive_append(void) {
             if (entries[i].session == 3) { /* One of the cluster's own. */
                 entries[i].session = 0;
                 text = (how & 8) != 0 ? "{\"time\":true}" : (how & 16) != 0 ? "{\"level\":8}" : "{\"level\":1}";
+                text = (how & 32) != 0 ? token_entries[(how >> 3) % 4] : text;
             }
         } else if ((how & 7) == 4) {
             entries[i].session = 1 + next() % 4;

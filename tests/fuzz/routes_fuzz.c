@@ -26,7 +26,11 @@
 #include "api/api.h"
 #include "api/kv/dialect.h"
 #include "server/base/memory.h"
+#include "server/base/level.h"
+#include "server/machine/operation.h"
 #include "server/machine/registry.h"
+#include "server/machine/traits.h"
+#include "server/node/node_tokens.h"
 #include "tests/fuzz/tokens_held.h"
 #include "tests/support/storage/memory.h"
 #include "tests/unit/api/fake_node.h"
@@ -128,9 +132,13 @@ static void on_call(void *context, enum fake_call_kind kind) {
         [FAKE_RECEIVE] = HELD_PEER,
         [FAKE_EVENTS] = HELD_ANY_BUT_PEER | HELD_PEER,
     };
-    require_one_of(context, roles[kind], "a call that nobody who asked may make has reached the node");
+    const struct world *world = context;
+    /* Before a node rejects a token that the cluster may have issued, it catches up by a read. */
+    if (kind != FAKE_QUERY || memmem(world->sent, world->sent_size, "raftd_", strlen("raftd_")) == nullptr) {
+        require_one_of(world, roles[kind], "a call that nobody who asked may make has reached the node");
+    }
     /* The node's only result may count as a failed condition, after which the write would wait again without end. */
-    struct node *node = ((struct world *)context)->node;
+    struct node *node = world->node;
     if (kind == FAKE_JOIN_QUEUE) {
         const bool follows_write = node->call_count > 0 && fake_node_last(node)->kind == FAKE_PROPOSE;
         node->decision = (struct problem){};
@@ -138,6 +146,23 @@ static void on_call(void *context, enum fake_call_kind kind) {
             problem_set(&node->decision, PROBLEM_CONDITION_FAILED, false, "the wait is over");
         }
     }
+}
+
+typeof(node_change_tokens) __real_node_change_tokens, __wrap_node_change_tokens;
+
+/* Every node must be able to read the entry that a route for tokens makes. */
+uint64_t __wrap_node_change_tokens(struct node *node, const struct token_entry *entry,
+                                   const struct node_credential *credential, struct node_wait wait, node_propose_done done,
+                                   void *context) {
+    struct json_writer text = {};
+    struct token_entry again;
+    require_one_of(node->called_context, HELD_ADMIN, "somebody who is no admin changes the tokens");
+    token_entry_write(entry, &text);
+    require(token_entry_read((struct json_span){text.data, text.size}, &again) && strcmp(again.name, entry->name) == 0 &&
+                strcmp(again.role, entry->role) == 0,
+            "a token entry cannot be read again");
+    json_writer_discard(&text);
+    return __real_node_change_tokens(node, entry, credential, wait, done, context);
 }
 
 /* Asked for the samples, too: once a second, for nobody. */
@@ -179,9 +204,25 @@ static struct storage_snapshot make_snapshot(struct snapshot_directory *director
     return snapshot;
 }
 
+/* Returns the state that the routes for keys read directly. No request changes it. */
+static void *get_state(void) {
+    static const char command[] = "{\"op\":\"txn\",\"then\":[{\"op\":\"set\",\"key\":\"a\",\"value\":[1,\n2]},"
+                                  "{\"op\":\"set\",\"key\":\"a/b/\\n\",\"value\":\"text\",\"ttl_ms\":1000},"
+                                  "{\"op\":\"set\",\"key\":\"a/\\ud800/c\",\"value\":null}]}";
+    static void *state;
+    if (state == nullptr) {
+        state = machine_hashmap()->create();
+        machine_hashmap()->raise(state, LEVEL_NEWEST, 1);
+        require(machine_hashmap()->apply(state, 2, command, strlen(command), operation_nowhere()) == MACHINE_DONE,
+                "no keys");
+    }
+    return state;
+}
+
 static void set_up_node(struct world *world, uint8_t end, uint8_t bits) {
     struct node *node = world->node;
     node->snapshots = world->snapshots;
+    node->machine_state = get_state();
     node->status.snapshot = make_snapshot(world->snapshots);
     for (size_t i = 0; i < node->status.members.count; i++) {
         /* Nobody is there; to find that out takes no look-up of a name. */
@@ -218,7 +259,8 @@ static void begin(struct world *world, const uint8_t *data, size_t size) {
     static const char *const origins[] = {"https://page.example", NULL};
     uint8_t way = data[0];
     *world = (struct world){.now_ms = 1000000, .client = -1};
-    world->asks = memmem(data, size, "clus", 4) != NULL || memmem(data, size, "forward", 7) != NULL;
+    world->asks = memmem(data, size, "clus", 4) != NULL || memmem(data, size, "forward", 7) != NULL ||
+                  memmem(data, size, "tokens", 6) != NULL;
     world->tokens = (way >> 2) / ENDS == 2;
     world->node = fake_node_create();
     world->snapshots = snapshot_directory_memory();
@@ -239,6 +281,7 @@ static void begin(struct world *world, const uint8_t *data, size_t size) {
         .limits.connections_max = 4,
         .machine = machine_hashmap(),
         .kv_dialect = &kv_dialect_hashmap,
+        .key_source = machine_traits_of(machine_hashmap())->key_source,
         .started_ms = world->now_ms,
     };
     struct api_host host = {.context = world,

@@ -1,5 +1,6 @@
 /* Any bytes as a token file. A rejected file has a message that names a line or the lack of tokens. In a valid line, a
- * role with a colon is never left without its prefixes, and each list survives a round trip through its text. */
+ * role with a colon is never left without its prefixes, and each list survives a round trip through its text.
+ * Form feeds separate the versions of the file that a node sees. The first part is also tried as the node's ledger. */
 #include "server/access/token_lines.h"
 #include "server/base/memory.h"
 #include "server/revocation/ledger.h"
@@ -65,21 +66,46 @@ static void check_list(const struct token_list *list, const char *file, size_t s
     }
 }
 
-/* The ledger of any lines survives a round trip, and its parser gets the input, too. */
-static void check_ledger(const struct token_lines *lines, struct json_span input) {
-    struct ledger ledger = {};
+static void check_ledger_text(const struct ledger *ledger) {
+    struct ledger again = {};
     struct json_writer text = {};
-    (void)ledger_read(&ledger, input);
-    ledger_update(&ledger, lines);
-    ledger_write(&ledger, &text);
-    ledger_clear(&ledger);
-    require(ledger_read(&ledger, (struct json_span){text.data, text.size}), "a ledger cannot be read again");
-    require(!ledger_update(&ledger, lines), "a ledger changes on a round trip");
-    ledger_clear(&ledger);
+    ledger_write(ledger, &text);
+    require(ledger_read(&again, (struct json_span){text.data, text.size}), "a ledger cannot be read again");
+    require(again.count == ledger->count &&
+                (again.count == 0 || memcmp(again.records, ledger->records, again.count * sizeof *again.records) == 0),
+            "a ledger changes on a round trip");
+    ledger_clear(&again);
     json_writer_discard(&text);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+/* Reads the input as the file `raftd-tokens`, with the checksum that no mutation would find. */
+static void read_ledger(struct ledger *ledger, struct json_span input) {
+    const struct token_hash checksum = token_hash_compute(input.data, input.size);
+    char digits[TOKEN_HASH_DIGITS + 1];
+    token_hash_format(&checksum, digits);
+    digits[TOKEN_HASH_DIGITS] = '\n';
+    struct json_writer text = {};
+    json_write_bytes(&text, input.data, input.size);
+    json_write_bytes(&text, "sha256 ", strlen("sha256 "));
+    json_write_bytes(&text, digits, sizeof digits);
+    require(!ledger_read(ledger, (struct json_span){text.data, text.size - 1}), "a truncated ledger is accepted");
+    (void)ledger_read(ledger, (struct json_span){text.data, text.size});
+    json_writer_discard(&text);
+    check_ledger_text(ledger);
+}
+
+static void update_ledger(struct ledger *ledger, const struct token_lines *lines) {
+    (void)ledger_update(ledger, lines);
+    check_ledger_text(ledger);
+    require(!ledger_update(ledger, lines), "the same file changes a ledger again");
+    size_t present = 0;
+    for (size_t i = 0; i < ledger->count; i++) {
+        present += ledger_is_in_file(&ledger->records[i]);
+    }
+    require(present == 2 * token_lines_count(lines), "a ledger has other lines than its file");
+}
+
+static void check_file(struct ledger *ledger, const char *data, size_t size) {
     char *file = memory_copy(data, size);
     struct token_lines lines;
     struct tokens_message message = {""};
@@ -90,8 +116,24 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     check_list(&lines.secrets, file, size, 0);
     check_list(&lines.certificates, file, size, 1);
-    check_ledger(&lines, (struct json_span){file, size});
+    if (token_lines_count(&lines) > 0) {
+        update_ledger(ledger, &lines);
+    }
     token_lines_clear(&lines);
     free(file);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    struct ledger ledger = {};
+    for (size_t at = 0, length; at <= size; at += length + 1) {
+        const uint8_t *end = at < size ? memchr(data + at, '\f', size - at) : nullptr;
+        length = end != nullptr ? (size_t)(end - data) - at : size - at;
+        const char *part = length > 0 ? (const char *)data + at : "";
+        if (at == 0) {
+            read_ledger(&ledger, (struct json_span){part, length});
+        }
+        check_file(&ledger, part, length);
+    }
+    ledger_clear(&ledger);
     return 0;
 }
