@@ -215,6 +215,20 @@ START_TEST(follower_forwards_no_newer_command_to_a_leader_of_the_previous_releas
 }
 END_TEST
 
+/* The leader does not respond to the probes, and the entry that the follower lacks may raise the level. */
+START_TEST(lagging_follower_does_not_ask_for_an_upgrade) {
+    struct cluster *cluster = create_previous(3, 14);
+    const size_t leader = cluster_form(cluster);
+    const size_t follower = cluster_other(cluster, leader);
+    cluster_set_around(cluster, cluster->lost, leader, true);
+    cluster_upgrade(cluster);
+    struct node *node = cluster_node(cluster, follower);
+    node->leader_commit = raft_last_index(node->core) + 1;
+    assert_problem(client_await(cluster_propose(cluster, follower, HOLD_LATER)), PROBLEM_NOT_READY, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 /* Returns a cluster of node 1, which node 2 joins as a learner once it starts. */
 static struct cluster *create_with_learner(uint64_t seed) {
     struct cluster *cluster = create_previous(2, seed);
@@ -418,6 +432,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, report_of_a_member_that_has_stopped_responding_does_not_count);
     tcase_add_loop_test(tcase, only_the_rest_of_the_request_that_needs_the_level_is_rejected, 0, 2);
     tcase_add_test(tcase, follower_forwards_no_newer_command_to_a_leader_of_the_previous_release);
+    tcase_add_test(tcase, lagging_follower_does_not_ask_for_an_upgrade);
     tcase_add_test(tcase, learners_count_and_an_older_release_cannot_join_afterwards);
     tcase_add_loop_test(tcase, raise_waits_for_an_older_node_that_is_being_added, 0, 2);
     tcase_add_test(tcase, wait_ends_when_the_level_rises_and_changes_nothing);
