@@ -424,6 +424,8 @@ static void put_key(struct request *request, const struct kv_dialect *dialect, c
     json_writer_discard(&writer);
 }
 
+/* 1.2.0 writes no "all" into the command that deletes all keys. A retry of it at the other release gets key_reused, and
+ * deletes nothing more. */
 static void delete_keys(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
     struct json_writer writer = {0};
     dialect->write_delete(call, &writer);
