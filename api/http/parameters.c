@@ -65,6 +65,10 @@ static bool read_min_index(const char *text, size_t size, struct parameters *par
     return read_number(text, size, RAFT_NUMBER_MAX, &parameters->min_index);
 }
 
+static bool read_unchecked_from(const char *text, size_t size, struct parameters *parameters) {
+    return read_number(text, size, RAFT_NUMBER_MAX, &parameters->unchecked_from);
+}
+
 static bool read_from(const char *text, size_t size, struct parameters *parameters) {
     return read_number(text, size, RAFT_NUMBER_MAX, &parameters->from);
 }
@@ -95,6 +99,7 @@ static const struct parameter rows[] = {
     {"consistency", PARAMETER_CONSISTENCY, "linearizable, lease or stale", read_consistency},
     {"min_index", PARAMETER_MIN_INDEX, "a number from 0 to 9007199254740991", read_min_index},
     {"from", PARAMETER_FROM, "a number from 0 to 9007199254740991", read_from},
+    {"unchecked_from", PARAMETER_UNCHECKED, "a number from 0 to 9007199254740991", read_unchecked_from},
     {"limit", PARAMETER_LIMIT, "a number from 1 to 1000", read_limit},
     {"session", PARAMETER_SESSION, "a number from 1 to 9007199254740991", read_session},
     {"seq", PARAMETER_SESSION, "a number from 1 to 9007199254740991", read_sequence},

@@ -25,6 +25,7 @@ enum {
     PARAMETER_KEYS = 1 << 10,       /* Those of /v1/kv, which its handlers parse. They reject unknown parameters. */
     PARAMETER_STEPS = 1 << 11,      /* steps=true|false. */
     PARAMETER_PRETTY = 1 << 12,     /* pretty */
+    PARAMETER_UNCHECKED = 1 << 13,  /* unchecked_from=N; see api/routes/relay.h. */
     PARAMETER_TASK = 1 << 14,       /* Those of /v1/doctor/steps, whose values its handler parses. */
     PARAMETER_PATIENT = 1 << 15     /* The timeout is a minute by default. */
 };
@@ -40,6 +41,7 @@ struct parameters {
     enum node_consistency consistency;
     raft_index min_index;
     raft_index from;
+    raft_index unchecked_from; /* 0: not given. */
     uint32_t limit;
     uint64_t session; /* 0: not given. */
     uint64_t sequence;

@@ -266,11 +266,15 @@ static size_t remove_strings(char *json, size_t size, const char *member) {
     return (size_t)(end - json);
 }
 
+void permission_remove_secrets(struct json_writer *writer, size_t begin) {
+    writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"machine_error\":\"");
+    writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"timer_error\":\"");
+    writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"last_message\":\"");
+    hide_hashes(writer->data + begin, writer->size - begin);
+}
+
 void permission_redact_status(const struct access_principal *principal, struct json_writer *writer, size_t begin) {
     if (principal->prefixes != NULL) {
-        writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"machine_error\":\"");
-        writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"timer_error\":\"");
-        writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"last_message\":\"");
-        hide_hashes(writer->data + begin, writer->size - begin);
+        permission_remove_secrets(writer, begin);
     }
 }

@@ -26,9 +26,11 @@ bool permission_check_request(const struct api *api, const struct access_princip
 bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
                         struct json_span *io_requests, size_t count, bool are_queries, struct problem *out_problem);
 
-/* If the principal is limited, redacts the statuses that `writer` has from the offset `begin` on:
+/* Redacts the statuses that `writer` has from the offset `begin` on:
  * - "state_hash" becomes null. It covers all commands, so a client that knows the others could guess a short value.
  * - "machine_error" is removed. It may quote any command or value. */
+void permission_remove_secrets(struct json_writer *writer, size_t begin);
+/* Does that if the principal is limited. */
 void permission_redact_status(const struct access_principal *principal, struct json_writer *writer, size_t begin);
 
 /* -- Requests that stay open. They are checked again whenever permissions change, and end through their `revoke`. -- */

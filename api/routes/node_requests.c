@@ -1,6 +1,6 @@
 #include "api/routes/node_requests.h"
 
-#include "api/http/answer.h"
+#include "api/routes/relay.h"
 #include "api/routes/status.h"
 
 #include "server/base/memory.h"
@@ -10,15 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-bool node_requests_check_member(struct request *request) {
-    struct node_brief brief;
-    node_brief(request->api->node, &brief);
-    if (brief.removed) {
-        answer_reject(request, PROBLEM_NOT_READY, "this node was removed from the cluster; use a member");
-    }
-    return !brief.removed;
-}
 
 struct node_requests *node_requests_create(struct api *api, size_t capacity, void (*done)(void *context), void *context) {
     struct node_requests *requests = memory_zalloc(sizeof *requests + capacity * sizeof *requests->list);
@@ -109,9 +100,9 @@ void node_requests_add(struct node_requests *requests, raft_node_id id, const ch
                        uint32_t timeout_ms) {
     char buffer[MEMBERS_URL_SIZE];
     struct node_request *request = add_entry(requests, id, node_secure_url(requests->api->node, id, url, buffer));
-    char full_url[MEMBERS_URL_SIZE + NODE_REQUESTS_PATH_SIZE];
+    char full_url[MEMBERS_URL_SIZE + NODE_REQUESTS_PATH_SIZE + RELAY_PARAMETER_SIZE];
     snprintf(request->path, sizeof request->path, "%s", path);
-    snprintf(full_url, sizeof full_url, "%s%s", request->url, request->path);
+    snprintf(full_url, sizeof full_url, "%s%s?%s", request->url, request->path, relay_make_parameter(requests->api).text);
     request->sent_us = now_us(CLOCK_BOOTTIME);
     request->ticket = peers_get(requests->api->peers, full_url, timeout_ms, on_response, request);
     requests->pending++;

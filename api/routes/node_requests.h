@@ -38,10 +38,6 @@ struct node_requests {
     struct node_request list[]; /* In the order in which they were added. */
 };
 
-/* Responds with an error, and returns false, if this node was removed. It learns of no revocation, so it must not lend its
- * peer token to a request that needs the role admin. */
-bool node_requests_check_member(struct request *request);
-
 struct node_requests *node_requests_create(struct api *api, size_t capacity, void (*done)(void *context), void *context);
 /* Cancels the requests in progress and frees the struct. Accepts NULL. */
 void node_requests_destroy(struct node_requests *requests);

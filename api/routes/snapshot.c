@@ -3,6 +3,7 @@
 #include "api/http/answer.h"
 #include "api/http/http.h"
 #include "api/http/revocation.h"
+#include "api/routes/relay.h"
 
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
@@ -41,7 +42,9 @@ static void request_snapshot(struct request *request, enum node_snapshot_kind ki
 }
 
 void snapshot_handle_post(struct request *request) {
-    request_snapshot(request, NODE_SNAPSHOT_LOCAL, on_snapshot_taken);
+    if (relay_check(request)) {
+        request_snapshot(request, NODE_SNAPSHOT_LOCAL, on_snapshot_taken);
+    }
 }
 
 /* -- Downloading -- */

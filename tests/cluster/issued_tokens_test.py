@@ -291,14 +291,29 @@ class OutdatedNodeTest(TokensCase):
         self.revoke(token)
         self.assert_gets_nothing(late, token)
 
-    def test_a_removed_node_passes_on_no_request_of_an_admin(self):
+    def test_the_members_withhold_their_reports_from_a_node_without_the_revocation(self):
         self.start(3)
-        removed = self.followers[0]
+        removed, member = self.followers
+        while self.leader.status()["state_hash"] is None:
+            self.assertEqual(self.leader.ask("PUT", "/v1/kv/k", "1").status, 200)
+
+        def get_report(path, through=removed, token=FORMER):
+            reports = through.ask("GET", path, headers=bearer(token)).json()
+            return next(node for node in reports["nodes"] if node["id"] == self.leader.number)
+
         self.assertEqual(self.leader.ask("DELETE", f"/v1/members/{removed.number}").status, 200)
         wait_for(lambda: b"was removed" in removed.ask("GET", "/readyz").body, "the node knows of its removal")
+        wait_for(lambda: get_report("/v1/cluster")["status"]["state_hash"], "the node shows the leader's hash")
+        self.assertEqual(get_report("/v1/tracebacks")["state"], "recorded")
+
         self.revoke(FORMER)
-        for method, path in ("GET", "/v1/tracebacks"), ("POST", f"/v1/members/{self.leader.number}/snapshot"):
-            self.assertEqual(removed.ask(method, path, headers=bearer(FORMER)).status, 503, path)
+        wait_for(lambda: get_report("/v1/cluster")["status"]["state_hash"] is None, "the node no longer shows the hash")
+        self.assertEqual(get_report("/v1/tracebacks")["state"], "refused")
+        response = removed.ask("POST", f"/v1/members/{self.leader.number}/snapshot", headers=bearer(FORMER))
+        self.assertEqual((response.status, response.json()["outcome"]), (503, "rejected"))
+
+        wait_for(lambda: get_report("/v1/cluster", member, OPS)["status"]["state_hash"], "a member shows the hash")
+        self.assertEqual(get_report("/v1/tracebacks", member, OPS)["state"], "recorded")
 
     def test_a_changed_role_gives_503(self):
         self.start(3, "--machine", "etcd")

@@ -5,6 +5,7 @@
 #include "api/http/answer.h"
 #include "api/routes/node_requests.h"
 #include "api/routes/operations.h"
+#include "api/routes/relay.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
 #include "server/base/utc_text.h"
@@ -274,6 +275,9 @@ static void write_own_tracebacks(const struct request *request, struct json_writ
 }
 
 void tracebacks_handle_own(struct request *request) {
+    if (!relay_check(request)) {
+        return;
+    }
     struct json_writer writer = {0};
     write_own_tracebacks(request, &writer);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
@@ -286,9 +290,6 @@ static void respond_with_tracebacks(struct request *request, const struct gather
 }
 
 void tracebacks_handle(struct request *request) {
-    if (!node_requests_check_member(request)) {
-        return;
-    }
     gather_begin(
         request, "/raft/v1/tracebacks",
         (struct gathering){.member = "tracebacks", .write_own = write_own_tracebacks, .respond = respond_with_tracebacks});

@@ -2,6 +2,7 @@
 
 #include "api/routes/events.h"
 #include "api/metrics/http_metrics.h"
+#include "api/routes/relay.h"
 #include "api/routes/status.h"
 
 #include "server/base/memory.h"
@@ -195,8 +196,8 @@ static void got_status(void *context, unsigned status, const char *body, size_t 
 }
 
 static void ask(struct place *place) {
-    char url[MEMBERS_URL_SIZE + 24];
-    snprintf(url, sizeof url, "%s/raft/v1/status", place->url);
+    char url[MEMBERS_URL_SIZE + 24 + RELAY_PARAMETER_SIZE];
+    snprintf(url, sizeof url, "%s/raft/v1/status?%s", place->url, relay_make_parameter(place->live->api).text);
     place->requested_us = propose_latency_now_us();
     place->ticket = peers_get(place->live->api->peers, url, API_NODE_REQUEST_TIMEOUT_MS, got_status, place);
 }
