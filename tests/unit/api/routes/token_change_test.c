@@ -13,6 +13,7 @@
 #define ADMIN   "admin-0123456789abcdef"
 #define PEER    "peer-0123456789abcdef"
 #define SHOP    "shop-0123456789abcdef"
+#define GUEST   "guest-0123456789abcdef"
 #define AS(who) "Authorization: Bearer " who "\r\n"
 
 static struct tokens *tokens;
@@ -213,7 +214,7 @@ static const char *list_members(const char *name) {
 }
 
 START_TEST(list_has_the_lines_and_then_the_valid_issued_tokens_by_name) {
-    add_token(1, "web", 0);
+    add_token(0xff, "web", 0);
     add_token(2, "ci", 4'102'444'800'000);
     add_token(3, "ci", 0);
     add_token(4, "expired", 1);
@@ -225,32 +226,74 @@ START_TEST(list_has_the_lines_and_then_the_valid_issued_tokens_by_name) {
     ck_assert_str_eq(list_members("role"), "peer admin read write:a/,read:b%20/ read read read ");
     ck_assert_str_eq(list_members("source"), "file file file file cluster cluster cluster ");
     ck_assert_str_eq(list_members("expires"), "null null null null 2100-01-01T00:00:00.000Z null null ");
-    ck_assert_ptr_nonnull(strstr(list_members("id"), " 020000000000 030000000000 010000000000 "));
+    ck_assert_ptr_nonnull(strstr(list_members("id"), " 020000000000 030000000000 ff0000000000 "));
 }
 END_TEST
 
-START_TEST(list_has_the_last_use_at_any_member) {
+/* Starts node 2, whose file has a further token. Node 3 is down. */
+static struct harness *start_other_node() {
+    static const char file[] = "peer " PEER "\nwrite " SHOP "\nread " GUEST "\n";
     struct harness *other = harness_create();
     other->node->status.id = 2;
-    other->options.tokens = tokens;
-    tokens_make_optional(tokens); /* The harness sends no peer token. */
+    other->options.tokens = tokens_create("tokens");
+    ck_assert(tokens_load(other->options.tokens, file, strlen(file), &(struct tokens_message){}));
     harness_start(other);
-    harness->other = other;
     struct members *members = &harness->node->status.members;
     members->count = 3;
     snprintf(members->list[1].url, sizeof members->list[1].url, "http://127.0.0.1:%u", api_port(other->api));
-    strcpy(members->list[2].url, "http://127.0.0.1:1"); /* Nobody listens there. */
-    reply = ask(other, "GET", "/v1/whoami", AS(SHOP), nullptr);
-    reply_free(&reply);
-    reply = get(other, "/raft/v1/token_uses");
-    check_has("\"uses\":{}}");
+    strcpy(members->list[2].url, "http://127.0.0.1:1");
     peers_set_token(harness->peers, PEER);
-    call("GET", "/v1/tokens", nullptr, 200);
-    char uses[4][32];
-    ck_assert_int_eq(sscanf(list_members("last_used"), "%31s %31s %31s %31s", uses[0], uses[1], uses[2], uses[3]), 4);
-    ck_assert_msg(uses[1][0] == '2' && uses[2][0] == 'n' && uses[3][0] == '2', "%s", reply.body);
+    return other;
+}
+
+static void end_other_node(struct harness *other) {
+    struct tokens *file = other->options.tokens;
     harness->other = nullptr;
     harness_end(other);
+    tokens_close(file);
+}
+
+static void use_token(struct harness *at, const char *header) {
+    struct reply identity = ask(at, "GET", "/v1/whoami", header, nullptr);
+    ck_assert_uint_eq(identity.status, 200);
+    reply_free(&identity);
+}
+
+START_TEST(list_has_the_last_use_at_any_member) {
+    for (unsigned char i = 0; i < 5; i++) { /* Their IDs precede those of the lines. */
+        add_token(i, "ci", 0);
+    }
+    harness->other = start_other_node();
+    use_token(harness->other, AS(SHOP));
+    use_token(harness->other, AS(GUEST));
+    call("GET", "/v1/tokens", nullptr, 200);
+    char ops[32], reports[32], shop[32];
+    ck_assert_int_eq(sscanf(list_members("last_used"), "%*s %31s %31s %31s", ops, reports, shop), 3);
+    ck_assert_msg(ops[0] == '2' && strcmp(reports, "null") == 0 && shop[0] == '2', "%s", reply.body);
+    end_other_node(harness->other);
+}
+END_TEST
+
+START_TEST(client_without_a_token_learns_no_uses) {
+    tokens_make_optional(tokens);
+    use_token(harness, AS(SHOP));
+    reply = get(harness, "/raft/v1/token_uses");
+    check_has("\"uses\":{}}");
+}
+END_TEST
+
+START_TEST(token_that_is_removed_while_the_members_respond_gets_no_list) {
+    struct harness *other = start_other_node();
+    const int client = client_open(harness);
+    client_send_text(harness, client, "GET /v1/tokens HTTP/1.1\r\nHost: localhost\r\n" AS(ADMIN) "\r\n");
+    harness_until_calls(harness, 1);
+    harness_turn(harness);
+    ck_assert(tokens_load(tokens, "peer " PEER, strlen("peer " PEER), &(struct tokens_message){}));
+    harness->other = other;
+    reply = client_read(harness, client);
+    ck_assert_uint_eq(reply.status, 401);
+    close(client);
+    end_other_node(other);
 }
 END_TEST
 
@@ -267,6 +310,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, node_without_a_token_file_names_the_setting, 0, 2);
     tcase_add_test(tcase, list_has_the_lines_and_then_the_valid_issued_tokens_by_name);
     tcase_add_test(tcase, list_has_the_last_use_at_any_member);
+    tcase_add_test(tcase, client_without_a_token_learns_no_uses);
+    tcase_add_test(tcase, token_that_is_removed_while_the_members_respond_gets_no_list);
 }
 
 CHECK_MAIN(add_tests)

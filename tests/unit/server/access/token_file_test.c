@@ -62,10 +62,19 @@ START_TEST(error_names_its_cause) {
 }
 END_TEST
 
+START_TEST(file_is_closed) {
+    const int lowest = dup(STDERR_FILENO);
+    close(lowest);
+    check_error(token_file_read("/dev/null", false, token, sizeof token, &message), TOKEN_FILE_UNREADABLE, "is empty");
+    ck_assert_int_eq(close(lowest), -1);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, token_is_the_first_word_and_a_password_ends_with_its_line, 0, 2);
     tcase_add_test(tcase, file_of_a_node_yields_its_weakest_token_that_reads_all_keys);
     tcase_add_test(tcase, error_names_its_cause);
+    tcase_add_test(tcase, file_is_closed);
 }
 
 CHECK_MAIN(add_tests)

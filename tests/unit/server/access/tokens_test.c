@@ -632,6 +632,38 @@ START_TEST(node_sends_the_first_unrevoked_peer_token_while_all_are_held_back) {
 }
 END_TEST
 
+START_TEST(invalid_file_keeps_no_peer_token_that_it_has_replaced_or_demoted) {
+    struct tokens *tokens = open_with("peer p-1-0123456789ab\n");
+    load(tokens, "peer p-2-0123456789ab\nwirte\n");
+    ck_assert_int_eq(role_of(tokens, "p-1-0123456789ab"), TOKENS_NO_ROLE);
+    load(tokens, "read p-2-0123456789ab\nwirte\n");
+    ck_assert_int_eq(role_of(tokens, "p-2-0123456789ab"), TOKENS_READ);
+    tokens_close(tokens);
+}
+END_TEST
+
+START_TEST(requested_reload_of_the_file_in_effect_needs_one_poll) {
+    char log[1024];
+    struct tokens *tokens = open_with("read r-1-0123456789ab\n");
+    file_watch_request_reload(tokens_watch(tokens));
+    ck_assert_int_eq(refresh(tokens, log), REFRESHED);
+    replace_with("read r-2");
+    ck_assert_int_eq(refresh(tokens, log), REFRESHED_NOTHING);
+    replace_with("read r-1-0123456789ab\n");
+    ck_assert_int_eq(refresh(tokens, log), REFRESHED);
+    tokens_close(tokens);
+}
+END_TEST
+
+/* A client's token gets the verdict of the table, which also knows a changed role. */
+START_TEST(only_a_peer_token_is_shut_out) {
+    struct tokens *tokens = open_with("read r-1-0123456789ab\npeer p-1-0123456789ab\n");
+    tokens_follow_revocations(tokens, &(struct tokens_revocations){is_revoked, "r-1-0123456789ab", true}, 1000);
+    ck_assert(!find(tokens, "r-1-0123456789ab")->is_shut_out);
+    tokens_close(tokens);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_path, remove_path);
     tcase_add_test(tcase, lines_give_tokens_roles_and_names);
@@ -661,6 +693,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, file_is_loaded_once_a_lack_of_descriptors_has_passed);
     tcase_add_test(tcase, optional_tokens_are_reported_each_minute_with_the_requests_without_one);
     tcase_add_test(tcase, node_sends_the_first_unrevoked_peer_token_while_all_are_held_back);
+    tcase_add_test(tcase, invalid_file_keeps_no_peer_token_that_it_has_replaced_or_demoted);
+    tcase_add_test(tcase, requested_reload_of_the_file_in_effect_needs_one_poll);
+    tcase_add_test(tcase, only_a_peer_token_is_shut_out);
 }
 
 CHECK_MAIN(add_tests)

@@ -162,6 +162,19 @@ START_TEST(damaged_or_unreadable_ledger_stops_the_start) {
 }
 END_TEST
 
+START_TEST(file_that_was_never_reloaded_enters_the_ledger) {
+    char path[128];
+    snprintf(path, sizeof path, "%s/tokens", directory);
+    FILE *stream = fopen(path, "w");
+    ck_assert(stream != nullptr && fputs(PEER SHOP, stream) >= 0 && fclose(stream) == 0);
+    tokens_close(tokens);
+    tokens = tokens_open(path, &(struct tokens_message){});
+    ck_assert_int_eq(remove(path), 0);
+    open_file(directory);
+    ck_assert_uint_eq(count_stored_lines(), 2);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, ledger_is_written_at_the_start_and_after_each_change);
@@ -171,6 +184,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, node_in_memory_stores_nothing);
     tcase_add_test(tcase, data_with_a_ledger_needs_a_token_file);
     tcase_add_loop_test(tcase, damaged_or_unreadable_ledger_stops_the_start, 0, 2);
+    tcase_add_test(tcase, file_that_was_never_reloaded_enters_the_ledger);
 }
 
 CHECK_MAIN(add_tests)

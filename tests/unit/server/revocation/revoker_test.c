@@ -119,9 +119,10 @@ START_TEST(ledger_is_stored_after_each_change_and_only_then) {
 }
 END_TEST
 
-START_TEST(unusable_file_revokes_nothing) {
-    form(PEER SHOP);
-    change_file(follower, "");
+START_TEST(unusable_or_truncated_file_revokes_nothing) {
+    static const char *const files[][2] = {{PEER SHOP, ""}, {SHOP, ""}, {MAIL PEER SHOP, MAIL "peer pe"}};
+    form(files[_i][0]);
+    change_file(follower, files[_i][1]);
     ck_assert_int_eq(check_line(SHOP), NODE_CREDENTIAL_VALID);
 }
 END_TEST
@@ -168,8 +169,9 @@ START_TEST(removed_member_revokes_nothing) {
     form(PEER SHOP);
     assert_problem(client_await(members_by_id(cluster, leader, CHANGE_REMOVE, third)), PROBLEM_NONE, false);
     run(2 * HEARTBEAT_MS);
-    change_file(third, PEER);
-    ck_assert_int_eq(check_line(SHOP), NODE_CREDENTIAL_VALID);
+    load_file(third, PEER);
+    revoker_turn(&revokers[third], cluster_node(cluster, third), cluster->now_ms);
+    ck_assert(!revokers[third].is_proposing);
 }
 END_TEST
 
@@ -183,16 +185,48 @@ START_TEST(node_stops_sending_a_peer_token_that_another_has_revoked) {
 }
 END_TEST
 
+START_TEST(line_that_leaves_during_its_withdrawal_is_revoked_again) {
+    form(PEER SHOP);
+    change_file(follower, PEER);
+    load_file(follower, PEER SHOP);
+    revoker_turn(&revokers[follower], cluster_node(cluster, follower), cluster->now_ms);
+    load_file(follower, PEER);
+    run(3 * HEARTBEAT_MS);
+    ck_assert_uint_eq(token_table_count_revocations(node_get_tokens(cluster_node(cluster, leader))), 2);
+}
+END_TEST
+
+START_TEST(commit_of_one_revocation_keeps_the_ledger_due) {
+    form(PEER SHOP);
+    load_file(follower, PEER);
+    revoker_turn(&revokers[follower], cluster_node(cluster, follower), cluster->now_ms);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert(!revokers[follower].is_proposing && save_ledger(follower));
+}
+END_TEST
+
+START_TEST(node_without_a_leader_proposes_nothing) {
+    form(PEER SHOP);
+    cluster_set_around(cluster, cluster->refused, follower, true);
+    run(3 * ELECTION_MS);
+    change_file(follower, PEER);
+    ck_assert(!revokers[follower].is_proposing);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, line_is_revoked_while_it_is_missing_from_one_file);
     tcase_add_test(tcase, ledger_is_stored_after_each_change_and_only_then);
-    tcase_add_test(tcase, unusable_file_revokes_nothing);
+    tcase_add_loop_test(tcase, unusable_or_truncated_file_revokes_nothing, 0, 3);
     tcase_add_test(tcase, revocation_is_repeated_until_it_is_committed);
     tcase_add_test(tcase, revocation_waits_for_the_feature_level);
     tcase_add_test(tcase, only_a_file_that_gains_the_line_withdraws_a_former_members_revocation);
     tcase_add_test(tcase, removed_member_revokes_nothing);
     tcase_add_test(tcase, node_stops_sending_a_peer_token_that_another_has_revoked);
+    tcase_add_test(tcase, line_that_leaves_during_its_withdrawal_is_revoked_again);
+    tcase_add_test(tcase, commit_of_one_revocation_keeps_the_ledger_due);
+    tcase_add_test(tcase, node_without_a_leader_proposes_nothing);
 }
 
 CHECK_MAIN(add_tests)

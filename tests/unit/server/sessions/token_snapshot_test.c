@@ -144,7 +144,7 @@ END_TEST
 
 START_TEST(text_with_a_zero_byte_is_rejected) {
     struct bytes bytes = encode(&(struct stored){.issued = {RECORD(1, 1, "read")}});
-    ((char *)memmem(bytes.data, bytes.size, "read", 4))[3] = '\0';
+    ((char *)memmem(bytes.data, bytes.size, _i == 0 ? "ci" : "ad", 2))[1] = '\0';
     ck_assert_str_eq(restore(bytes.data, bytes.size), INVALID_TOKEN);
     bytes_free(&bytes);
 }
@@ -153,7 +153,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, table_is_checked_at_its_limits);
     tcase_add_test(tcase, error_names_the_part_in_which_the_snapshot_ends);
-    tcase_add_test(tcase, text_with_a_zero_byte_is_rejected);
+    tcase_add_loop_test(tcase, text_with_a_zero_byte_is_rejected, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

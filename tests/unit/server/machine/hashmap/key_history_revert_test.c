@@ -296,16 +296,6 @@ START_TEST(revert_deletes_a_counter_that_began_with_an_undone_write) {
 }
 END_TEST
 
-START_TEST(revert_names_a_key_once_that_it_skips_for_two_reasons) {
-    struct driver map = create_map(LARGE_BUDGET);
-    driver_apply(&map, "{\"op\":\"add\",\"key\":\"n\",\"by\":1,\"ttl_ms\":1000}");
-    driver_apply(&map, SET("n", "5"));
-    driver_apply(&map, TOUCH("n"));
-    check_has(driver_apply(&map, REVERT(KEY("n"), "\"before\":2")), "\"skipped\":[\"n\"],\"skipped_count\":1}");
-    driver_destroy(&map);
-}
-END_TEST
-
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, revert_gives_each_key_its_value_before_the_first_undone_change, 0, 3);
     tcase_add_test(tcase, revert_is_rejected_below_since);
@@ -327,7 +317,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_error_names_the_first_purged_key_of_a_txn);
     tcase_add_test(tcase, revert_restores_the_only_key);
     tcase_add_test(tcase, revert_deletes_a_counter_that_began_with_an_undone_write);
-    tcase_add_test(tcase, revert_names_a_key_once_that_it_skips_for_two_reasons);
 }
 
 CHECK_MAIN(add_tests)

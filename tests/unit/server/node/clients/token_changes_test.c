@@ -406,6 +406,46 @@ START_TEST(follower_that_may_have_missed_the_level_does_not_ask_for_an_upgrade) 
 }
 END_TEST
 
+START_TEST(withdrawn_change_never_takes_effect) {
+    form();
+    const struct token_entry entry = {.kind = TOKEN_ENTRY_REVOKE, .hash = FILE_TOKEN.token};
+    struct node *node = cluster_node(cluster, leader);
+    ck_assert(node_withdraw(node, node_change_tokens(node, &entry, nullptr, CLIENT_WAIT, client_proposed, nullptr)));
+    assert_everywhere(&FILE_TOKEN, NODE_CREDENTIAL_VALID);
+}
+END_TEST
+
+START_TEST(halted_leader_appends_no_change) {
+    form();
+    struct node *node = cluster_node(cluster, leader);
+    const raft_term term = raft_current_term(node->core);
+    node->fitness.failure.is_halted = true;
+    const struct client *client = client_await(tokens_revoke(cluster, leader, &FILE_TOKEN));
+    ck_assert(client->lines[0].problem.code != PROBLEM_NONE || client->lines[0].id.term > term);
+    node->fitness.failure.is_halted = false;
+}
+END_TEST
+
+START_TEST(restored_node_that_awaits_its_members_rejects_a_change) {
+    form();
+    struct node *node = cluster_node(cluster, leader);
+    const enum node_founding founding = node->admission->kind;
+    node->admission->kind = NODE_FOUNDING_RESTORED;
+    struct client *client = tokens_revoke(cluster, leader, &FILE_TOKEN);
+    token_changes_turn(node);
+    node->admission->kind = founding;
+    assert_problem(client_await(client), PROBLEM_NOT_READY, false);
+}
+END_TEST
+
+START_TEST(change_waits_while_the_cluster_forms) {
+    cluster_start(cluster, 0);
+    struct client *client = tokens_revoke(cluster, 0, &FILE_TOKEN);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(client->answers, 0);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, any_node_issues_and_revokes, 0, 2);
@@ -433,6 +473,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, change_follows_the_leadership_that_is_being_transferred);
     tcase_add_test(tcase, only_the_leader_accepts_a_change_before_the_level_is_committed);
     tcase_add_test(tcase, follower_that_may_have_missed_the_level_does_not_ask_for_an_upgrade);
+    tcase_add_test(tcase, withdrawn_change_never_takes_effect);
+    tcase_add_test(tcase, halted_leader_appends_no_change);
+    tcase_add_test(tcase, restored_node_that_awaits_its_members_rejects_a_change);
+    tcase_add_test(tcase, change_waits_while_the_cluster_forms);
 }
 
 CHECK_MAIN(add_tests)
