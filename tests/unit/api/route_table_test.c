@@ -120,6 +120,7 @@ START_TEST(each_routes_parameters_are_described_and_no_others) {
                  {"wait", PARAMETER_WAIT},
                  {"trace", PARAMETER_TRACE},
                  {"steps", PARAMETER_STEPS},
+                 {"unchecked_from", PARAMETER_UNCHECKED},
                  {"pretty", PARAMETER_PRETTY},
                  {"prefix", PARAMETER_KEYS},
                  {"all", PARAMETER_KEYS},
