@@ -1,6 +1,7 @@
 """A Python service rejects a request that it cannot serve as its author or its client has meant, and changes nothing."""
 
 import asyncio
+import functools
 import threading
 import warnings
 from typing import Any
@@ -96,6 +97,25 @@ class PythonMistakesTest(ServiceTest):
             return list(credit_each(state, ["seller"]))
         for op in "shadowed", "imported":
             self.assertEqual(service.sandbox().propose({"op": op}), ["seller"])
+
+    def test_decorated_function_has_other_variables_than_its_wrapper(self) -> None:
+        def decorate(function: Any) -> Any:
+            @functools.wraps(function)
+            def wrapper(*arguments: Any) -> Any:
+                return function(*arguments)
+            return wrapper
+
+        @decorate
+        def visit(names: list[str], function: Any) -> Any:
+            for name in names:
+                function(name)
+                yield name
+        service = Service("test")
+
+        @service.command
+        def complete(state: State) -> Any:
+            return list(visit(["seller"], len))
+        self.assertEqual(service.sandbox().propose({"op": "complete"}), ["seller"])
 
     def test_machine_applies_a_stored_command_as_it_always_has_but_its_sandbox_rejects_it(self) -> None:
         machine = Machine("test")

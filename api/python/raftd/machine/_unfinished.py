@@ -77,6 +77,7 @@ def _list_variables(code: CodeType) -> set[str]:
 def _list_calls(function: Any) -> Iterator[tuple[Any, bool]]:
     """Yields each global or enclosed object that a function calls by its name, and whether it drops the result."""
     try:
+        function = inspect.unwrap(function)  # As getsource does. A wrapper has other variables.
         nodes = list(ast.walk(ast.parse(textwrap.dedent(inspect.getsource(function)))))
         variables = inspect.getclosurevars(function)
     except (OSError, SyntaxError, TypeError, ValueError):  # A service also runs without readable sources.
