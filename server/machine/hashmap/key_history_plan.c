@@ -5,6 +5,7 @@
 #include "server/machine/hashmap/key_history_budget.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 static int compare_keys(const void *left, const void *right) {
     return json_span_compare(*(const struct json_span *)left, *(const struct json_span *)right);
@@ -139,21 +140,42 @@ static int compare_folder(const void *left, const void *right) {
     return key.size > folder.size ? '/' - (unsigned char)key.data[folder.size] : 1;
 }
 
-static bool is_known_key(const struct hashmap *map, struct json_span key) {
-    return cow_tree_get(&map->now.tree, key.data, key.size) != nullptr ||
-           find_first_index(map->history, &(struct key_history_range){.key = key}, 0) != UINT64_MAX;
-}
-
-const struct json_span *key_history_plan_find_excepted_folder(const struct hashmap *map,
-                                                              const struct key_history_plan *plan) {
-    for (size_t i = 0; i < plan->range.except_count; i++) {
-        const struct json_span *name = &plan->except[i];
-        if (bsearch(name, plan->writes, plan->write_count, sizeof *plan->writes, compare_folder) != nullptr &&
-            !is_known_key(map, *name)) {
-            return name;
+/* Removes the sorted names that the range's history has as keys, and returns how many remain. It reads the history once. */
+static size_t remove_former_keys(const struct key_history *history, const struct key_history_range *range,
+                                 struct json_span *names, size_t count) {
+    const struct key_history_range whole = {.key = range->key, .is_prefix = range->is_prefix};
+    struct key_history_walk walk = key_history_walk_open(history, &whole);
+    while (count > 0 && key_history_walk_next_block(&walk) != nullptr) {
+        for (const struct key_history_change *change; (change = key_history_walk_next_change(&walk)) != nullptr;) {
+            const struct json_span key = key_history_change_key(change);
+            struct json_span *name = bsearch(&key, names, count, sizeof *names, compare_keys);
+            if (name != nullptr && change->kind != KEY_HISTORY_PREFIX_DELETED) {
+                count--;
+                memmove(name, name + 1, (size_t)(names + count - name) * sizeof *name);
+            }
         }
     }
-    return nullptr;
+    return count;
+}
+
+bool key_history_plan_find_excepted_folder(const struct hashmap *map, const struct key_history_plan *plan,
+                                           struct json_span *out_folder) {
+    struct json_span folders[HASHMAP_EXCEPT_KEYS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < plan->range.except_count; i++) {
+        const struct json_span name = plan->except[i];
+        const bool is_repeated = i > 0 && json_span_equal(name, plan->except[i - 1]);
+        if (!is_repeated &&
+            bsearch(&name, plan->writes, plan->write_count, sizeof *plan->writes, compare_folder) != nullptr &&
+            cow_tree_get(&map->now.tree, name.data, name.size) == nullptr) {
+            folders[count++] = name;
+        }
+    }
+    if (remove_former_keys(map->history, &plan->range, folders, count) == 0) {
+        return false;
+    }
+    *out_folder = folders[0];
+    return true;
 }
 
 void key_history_plan_clear(struct key_history_plan *plan) {

@@ -34,9 +34,9 @@ struct key_history_plan {
  * either case. */
 bool key_history_plan_make(const struct hashmap *map, const struct hashmap_command *command,
                            struct key_history_plan *out_plan);
-/* Returns a name in "except" that is no key, present or past, but a folder in which the plan writes; or nullptr. */
-const struct json_span *key_history_plan_find_excepted_folder(const struct hashmap *map,
-                                                              const struct key_history_plan *plan);
+/* Returns true if a name in "except" is no key, present or past, but a folder in which the plan writes. */
+bool key_history_plan_find_excepted_folder(const struct hashmap *map, const struct key_history_plan *plan,
+                                           struct json_span *out_folder);
 void key_history_plan_clear(struct key_history_plan *plan);
 
 #endif

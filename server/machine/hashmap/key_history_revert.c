@@ -51,10 +51,10 @@ static enum machine_verdict check_plan(const struct hashmap *map, const struct k
                          map->history->stamp.utc_ms, time);
         return MACHINE_REFUSED;
     }
-    const struct json_span *folder = key_history_plan_find_excepted_folder(map, plan);
-    if (folder != nullptr) {
+    struct json_span folder;
+    if (key_history_plan_find_excepted_folder(map, plan, &folder)) {
         operation_say(why, "nothing was changed: \"except\" takes whole keys, but has the folder ");
-        say_quoted(why, *folder);
+        say_quoted(why, folder);
         return MACHINE_REFUSED;
     }
     return MACHINE_DONE;

@@ -1,6 +1,7 @@
 /* Reverts with an argument that cannot mean what its author has intended. */
 #include "tests/unit/server/machine/hashmap/key_history.h"
 
+#include "server/base/work.h"
 #include "tests/support/check_main.h"
 
 #define REVERT_AT(ms)       REVERT(PREFIX("a/"), "\"before_ms\":" #ms)
@@ -33,9 +34,44 @@ START_TEST(except_rejects_a_folder_that_is_no_key) {
 }
 END_TEST
 
+START_TEST(an_earlier_large_deletion_makes_no_key_of_a_folder) {
+    struct driver map = create_map(10000);
+    for (unsigned i = 0; i < 500; i++) {
+        driver_apply(&map, format(SET("a/b/%u", "1"), i));
+    }
+    driver_apply(&map, DELETE(PREFIX("a/b/")));
+    check_has(driver_query(&map, HISTORY(PREFIX("a/"))), PREFIX("a/b/"));
+    driver_apply(&map, SET("a/b/c", "1"));
+    check_has(apply_rejected(&map, format(REVERT(PREFIX("a/"), "\"before\":%" PRIu64 ",\"except\":[\"a/b/\"]"), map.index)),
+              "the folder \"a/b/\"");
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(many_former_keys_in_except_cost_no_more_than_one) {
+    struct driver map = create_map(LARGE_BUDGET);
+    char names[1024] = "\"a/0\"";
+    for (unsigned i = 0; i < 99; i++) {
+        driver_apply(&map, format(TXN(SET("a/%u", "1") "," DELETE(KEY("a/%u")) "," SET("a/%u/x", "1")), i, i, i));
+        strcat(names, format(",\"a/%u\"", i));
+    }
+    uint64_t work[2];
+    for (size_t i = 0; i < 2; i++) {
+        const uint64_t begun = work_done;
+        driver_apply(&map, format(REVERT(PREFIX("a/"), "\"before\":2,\"dry_run\":true,\"except\":[%s]"),
+                                  i == 0 ? "\"a/0\"" : names));
+        work[i] = work_done - begun;
+    }
+    ck_assert_uint_lt(work[1], 3 * work[0]);
+    driver_destroy(&map);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_time_far_in_the_future_is_rejected);
     tcase_add_test(tcase, except_rejects_a_folder_that_is_no_key);
+    tcase_add_test(tcase, an_earlier_large_deletion_makes_no_key_of_a_folder);
+    tcase_add_test(tcase, many_former_keys_in_except_cost_no_more_than_one);
 }
 
 CHECK_MAIN(add_tests)
