@@ -20,26 +20,37 @@ constexpr size_t STATUS_DIGITS = 3;
 
 static struct json_span rest;
 
+/* Takes nothing from the input for the requests that the client library makes for itself. */
+static struct json_span take_response(const char *url) {
+    if (strstr(url, "/v1/cluster") != nullptr || strstr(url, "/v1/whoami") != nullptr) {
+        return json_span_of("200{}");
+    }
+    const struct json_span response = {rest.data, strnlen(rest.data, rest.size)};
+    const size_t taken = response.size + (response.size < rest.size);
+    rest = (struct json_span){rest.data + taken, rest.size - taken};
+    return response;
+}
+
 void __wrap_exchange_run(struct exchange_setting *setting, const struct exchange_request *request,
                          struct exchange_answer *answer) {
-    const size_t size = strnlen(rest.data, rest.size);
+    const struct json_span response = take_response(request->url);
+    const size_t size = response.size;
     uint64_t status;
     *answer =
         (struct exchange_answer){.end = EXCHANGE_BROKEN, .body = answer->body, .body_capacity = answer->body_capacity};
     answer->body = memory_grow(answer->body, &answer->body_capacity, size + 1, 1);
-    if (size < STATUS_DIGITS || !json_number_uint64((struct json_span){rest.data, STATUS_DIGITS}, 599, &status) ||
+    if (size < STATUS_DIGITS || !json_number_uint64((struct json_span){response.data, STATUS_DIGITS}, 599, &status) ||
         status < 200) {
         atomic_store(&setting->stopped, true);
     } else {
-        const struct json_span body = {rest.data + STATUS_DIGITS, size - STATUS_DIGITS};
-        const size_t taken = size + (size < rest.size);
-        rest = (struct json_span){rest.data + taken, rest.size - taken};
+        const struct json_span body = {response.data + STATUS_DIGITS, size - STATUS_DIGITS};
         answer->status = (unsigned)status;
         answer->node = answer->leader = answer->index = 1;
         answer->has_leader = answer->is_json = true;
         answer->sunk = status == 200 && request->sink != nullptr;
-        answer->end = !answer->sunk || request->sink(request->sink_context, body.data, body.size, 0) ? EXCHANGE_ANSWERED
-                                                                                                     : EXCHANGE_ENOUGH;
+        const bool wants_more = !answer->sunk || (request->sink(request->sink_context, nullptr, 0, 0) &&
+                                                  request->sink(request->sink_context, body.data, body.size, 0));
+        answer->end = wants_more ? EXCHANGE_ANSWERED : EXCHANGE_ENOUGH;
         answer->body_size = answer->sunk ? 0 : body.size;
         memcpy(answer->body, body.data, answer->body_size);
     }
