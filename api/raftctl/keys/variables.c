@@ -55,7 +55,20 @@ static char **reject_pair(char **variables, const struct pair *pair, const char 
     return nullptr;
 }
 
+/* Only a faulty node or proxy sends such a key. */
+static const struct pair *find_short_key(const struct cow_tree *keys, size_t prefix_size) {
+    struct cow_cursor cursor = cow_cursor_seek(keys, "", 0, false);
+    const struct pair *pair;
+    while ((pair = cow_cursor_next(&cursor)) != nullptr && pair->key_size >= prefix_size) {
+    }
+    return pair;
+}
+
 char **variables_create(const struct cow_tree *keys, size_t prefix_size, const char *const *arguments) {
+    const struct pair *short_key = find_short_key(keys, prefix_size);
+    if (short_key != nullptr) {
+        return reject_pair(nullptr, short_key, "it does not begin with the prefix");
+    }
     size_t inherited = 0, count = 0;
     while (environ[inherited] != nullptr) {
         inherited++;

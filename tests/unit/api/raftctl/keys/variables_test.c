@@ -1,0 +1,22 @@
+#include "api/raftctl/keys/variables.h"
+
+#include "tests/support/check_main.h"
+
+START_TEST(key_shorter_than_the_prefix_is_rejected) {
+    static const char *const arguments[] = {"true", nullptr};
+    struct cow_tree keys = {};
+    pair_release(cow_tree_put(&keys, pair_create("app/A", 5, json_span_of("1"))));
+    char **variables = variables_create(&keys, 4, arguments);
+    ck_assert_ptr_nonnull(variables);
+    variables_destroy(variables);
+    pair_release(cow_tree_put(&keys, pair_create("b", 1, json_span_of("long enough"))));
+    ck_assert_ptr_null(variables_create(&keys, 4, arguments));
+    cow_tree_clear(&keys);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, key_shorter_than_the_prefix_is_rejected);
+}
+
+CHECK_MAIN(add_tests)
