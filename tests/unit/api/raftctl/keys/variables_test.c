@@ -2,6 +2,9 @@
 
 #include "tests/support/check_main.h"
 
+#include <stdio.h>
+#include <unistd.h>
+
 START_TEST(key_shorter_than_the_prefix_is_rejected) {
     static const char *const arguments[] = {"true", nullptr};
     struct cow_tree keys = {};
@@ -10,7 +13,17 @@ START_TEST(key_shorter_than_the_prefix_is_rejected) {
     ck_assert_ptr_nonnull(variables);
     variables_destroy(variables);
     pair_release(cow_tree_put(&keys, pair_create("b", 1, json_span_of("long enough"))));
-    ck_assert_ptr_null(variables_create(&keys, 4, arguments));
+    char message[256] = "";
+    FILE *errors = tmpfile();
+    const int original = dup(STDERR_FILENO);
+    dup2(fileno(errors), STDERR_FILENO);
+    variables = variables_create(&keys, 4, arguments);
+    dup2(original, STDERR_FILENO);
+    close(original);
+    ck_assert_ptr_null(variables);
+    ck_assert_int_gt(pread(fileno(errors), message, sizeof message - 1, 0), 0);
+    ck_assert_str_eq(message, "raftctl: the key 'b' cannot be a variable: it does not begin with the prefix\n");
+    fclose(errors);
     cow_tree_clear(&keys);
 }
 END_TEST
