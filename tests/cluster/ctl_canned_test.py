@@ -54,6 +54,10 @@ class HistoryTest(unittest.TestCase):
         self.assertEqual([re.split(" +", line) for line in output.splitlines()], [["0", "-", "-", "-", "deleted"], ["3", "-", "-", "a", "deleted"]])
         self.assertEqual(errors, "raftctl: the history of this key is complete since index 2\n")
 
+    def test_nothing_is_sent_unless_the_state_machine_is_known(self):
+        for arguments in ["history", "a"], REVERT, ["purge", "a"]:
+            self.assertEqual(run(arguments, FORBIDDEN, result(entries=[], since=2), code=FAILED)[0], "")
+
     def test_failed_page_is_not_called_complete(self):
         errors = run(["history", "a"], STATUS, result(entries=[], since=2, more=True, after="1"), FORBIDDEN, code=FAILED)[1]
         self.assertNotIn("complete", errors)
@@ -73,6 +77,10 @@ class RevertTest(unittest.TestCase):
         for arguments in ["revert", "a/", "--before", "5", "--dry-run"], ["purge", "a"]:
             output, errors = run(arguments, STATUS, (200, {"index": 9, "term": 1, "result_omitted": True}))
             self.assertNotRegex(output + errors, " 0|add --prefix")
+
+    def test_range_is_required(self):
+        for arguments in ["revert", "--before", "5"], ["purge"]:
+            self.assertIn("one key", run(arguments, code=WRONG)[1])
 
     def test_exception_must_be_a_key_of_the_range(self):
         for arguments in [*REVERT, "--except", "ab"], [*REVERT, "--prefix", "--except", "a\udcff"]:

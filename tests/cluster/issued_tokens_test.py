@@ -101,6 +101,7 @@ class InterfaceTest(TokensCase):
         self.assertNotIn(token, run("revoke", token, code=WRONG)[1])
         for arguments in ("create", "ci"), ("create", "--role", "read"), ("list", "--ttl", "1h"), ("rotate",):
             run(*arguments, code=WRONG)
+        self.assertIsNone(json.loads(run("create", "lasting", "--role", "read", "--output", "json")[0])["expires"])
         run("create", "ci", "--role", "peer", code=FAILED)
         run("revoke", token_id(NEVER_ISSUED), code=FAILED)
         self.assertEqual(run("revoke", token_id(token))[0], "OK\n")

@@ -103,12 +103,23 @@ START_TEST(watch_ends_with_the_cause) {
 }
 END_TEST
 
+START_TEST(request_that_is_rejected_already_keeps_its_error) {
+    const int client = send_request(
+        _i == 0 ? "POST /nowhere HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n" AS_GONE "\r\n1"
+                : "POST /v1/propose?timeout=x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n" AS_GONE "\r\n1");
+    revoke_token();
+    client_send_text(harness, client, "0");
+    check_status(client, _i == 0 ? 404 : 400);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, write_whose_body_is_still_arriving_is_rejected);
     tcase_add_test(tcase, write_that_has_reached_the_node_gets_its_outcome);
     tcase_add_test(tcase, waiting_query_is_cancelled);
     tcase_add_test(tcase, watch_ends_with_the_cause);
+    tcase_add_loop_test(tcase, request_that_is_rejected_already_keeps_its_error, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

@@ -36,6 +36,7 @@ START_TEST(invalid_line_is_left_out) {
         {PEER "certificate admin ops\xC2\xA0", "character 22 is a no-break space"},
         {PEER "certificate admin \xC0\x80\xC2\xA0", "character 20 is a no-break space"},
         {PEER "certificate peer ops", "cannot have the role peer"},
+        {PEER "read:a/ " TOKEN " p-1-0123456789ab", "holds a token of this file"},
         {PEER "write " TOKEN " readonly", "looks like a limit"},
         {PEER "write " TOKEN " read_only", "looks like a limit"},
         {PEER "write " TOKEN " shop RO", "looks like a limit"},

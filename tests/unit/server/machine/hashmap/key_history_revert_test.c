@@ -279,9 +279,9 @@ END_TEST
 
 START_TEST(revert_restores_the_only_key) {
     struct driver map = create_map(LARGE_BUDGET);
-    driver_apply(&map, SET("k", "1"));
-    driver_apply(&map, DELETE(KEY("k")));
-    check_has(driver_apply(&map, REVERT(KEY("k"), "\"before\":3")), "\"restored\":1,\"deleted\":0}");
+    driver_apply(&map, SET("/k", "1"));
+    driver_apply(&map, DELETE(KEY("/k")));
+    check_has(driver_apply(&map, REVERT(KEY("/k"), "\"before\":3")), "\"restored\":1,\"deleted\":0}");
     driver_destroy(&map);
 }
 END_TEST

@@ -419,8 +419,9 @@ START_TEST(halted_leader_appends_no_change) {
     form();
     struct node *node = cluster_node(cluster, leader);
     const raft_term term = raft_current_term(node->core);
+    struct client *client = tokens_revoke(cluster, leader, &FILE_TOKEN);
     node->fitness.failure.is_halted = true;
-    const struct client *client = client_await(tokens_revoke(cluster, leader, &FILE_TOKEN));
+    client_await(client);
     ck_assert(client->lines[0].problem.code != PROBLEM_NONE || client->lines[0].id.term > term);
     node->fitness.failure.is_halted = false;
 }
@@ -430,8 +431,8 @@ START_TEST(restored_node_that_awaits_its_members_rejects_a_change) {
     form();
     struct node *node = cluster_node(cluster, leader);
     const enum node_founding founding = node->admission->kind;
-    node->admission->kind = NODE_FOUNDING_RESTORED;
     struct client *client = tokens_revoke(cluster, leader, &FILE_TOKEN);
+    node->admission->kind = NODE_FOUNDING_RESTORED;
     token_changes_turn(node);
     node->admission->kind = founding;
     assert_problem(client_await(client), PROBLEM_NOT_READY, false);
