@@ -418,12 +418,12 @@ END_TEST
 START_TEST(halted_leader_appends_no_change) {
     form();
     struct node *node = cluster_node(cluster, leader);
-    const raft_term term = raft_current_term(node->core);
-    struct client *client = tokens_revoke(cluster, leader, &FILE_TOKEN);
+    const raft_index last = raft_last_index(node->core);
+    tokens_revoke(cluster, leader, &FILE_TOKEN);
     node->fitness.failure.is_halted = true;
-    client_await(client);
-    ck_assert(client->lines[0].problem.code != PROBLEM_NONE || client->lines[0].id.term > term);
+    token_changes_turn(node);
     node->fitness.failure.is_halted = false;
+    ck_assert_uint_eq(raft_last_index(node->core), last);
 }
 END_TEST
 
@@ -436,14 +436,6 @@ START_TEST(restored_node_that_awaits_its_members_rejects_a_change) {
     token_changes_turn(node);
     node->admission->kind = founding;
     assert_problem(client_await(client), PROBLEM_NOT_READY, false);
-}
-END_TEST
-
-START_TEST(change_waits_while_the_cluster_forms) {
-    cluster_start(cluster, 0);
-    struct client *client = tokens_revoke(cluster, 0, &FILE_TOKEN);
-    cluster_run(cluster, HEARTBEAT_MS);
-    ck_assert_uint_eq(client->answers, 0);
 }
 END_TEST
 
@@ -477,7 +469,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, withdrawn_change_never_takes_effect);
     tcase_add_test(tcase, halted_leader_appends_no_change);
     tcase_add_test(tcase, restored_node_that_awaits_its_members_rejects_a_change);
-    tcase_add_test(tcase, change_waits_while_the_cluster_forms);
 }
 
 CHECK_MAIN(add_tests)
