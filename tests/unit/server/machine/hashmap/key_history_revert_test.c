@@ -296,6 +296,17 @@ START_TEST(revert_deletes_a_counter_that_began_with_an_undone_write) {
 }
 END_TEST
 
+START_TEST(except_tells_a_former_key_from_a_folder_beside_it) {
+    struct driver map = create_map(LARGE_BUDGET);
+    driver_apply(&map, TXN(SET("x/a", "1") "," DELETE(KEY("x/a")) "," SET("x/a/k", "1") "," SET("x/b/k", "1")));
+    check_has(apply_rejected(&map, REVERT(PREFIX("x/"), "\"before\":2,\"except\":[\"x/a\",\"x/b\"]")),
+              "the folder \"x/b\"");
+    check_has(driver_apply(&map, REVERT(PREFIX("x/"), "\"before\":2,\"except\":[\"x/a\",\"x/a\",\"x/a\"]")),
+              "\"deleted\":2");
+    driver_destroy(&map);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, revert_gives_each_key_its_value_before_the_first_undone_change, 0, 3);
     tcase_add_test(tcase, revert_is_rejected_below_since);
@@ -317,6 +328,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_error_names_the_first_purged_key_of_a_txn);
     tcase_add_test(tcase, revert_restores_the_only_key);
     tcase_add_test(tcase, revert_deletes_a_counter_that_began_with_an_undone_write);
+    tcase_add_test(tcase, except_tells_a_former_key_from_a_folder_beside_it);
 }
 
 CHECK_MAIN(add_tests)
