@@ -53,15 +53,19 @@ function isPlainJson(value, level) {
 function isPlainObject(value, level) {
   if (value.toJSON) return value.toJSON === Date.prototype.toJSON && Number.isFinite(Number(value));
   if (level === PLAIN_LEVELS_MAX) return false;
-  if (Array.isArray(value)) {
-    for (let i = 0; i < value.length; i++) if (!isPlainJson(value[i], level + 1)) return false;
-    return true;
-  }
-  if (Object.prototype.toString.call(value) !== "[object Object]") return false;
+  if (Array.isArray(value)) return isPlainArray(value, level);
+  const isLiteral = value.constructor === Object && !value[Symbol.toStringTag]; // Is much faster than `toString`.
+  if (!isLiteral && Object.prototype.toString.call(value) !== "[object Object]") return false;
   for (const name in value) {
     const member = value[name];
     if (member !== undefined && !isPlainJson(member, level + 1)) return false;
   }
+  return true;
+}
+
+/** @param {unknown[]} array @param {number} level @returns {boolean} */
+function isPlainArray(array, level) {
+  for (let i = 0; i < array.length; i++) if (!isPlainJson(array[i], level + 1)) return false;
   return true;
 }
 
