@@ -23,6 +23,7 @@ struct handover {
     raft_term term;
     raft_node_id to; /* The successor; 0: the first voter that has the state. */
     uint64_t deadline_ms;
+    uint64_t retry_ms;                   /* The earliest time for another transfer. */
     raft_index sealed;                   /* The applied index when the followers were last notified. */
     void (*on_begin)(struct node *node); /* Lets the leader append its last entries, in handover_begin. */
 };

@@ -66,6 +66,23 @@ START_TEST(outvoted_leader_takes_no_write_while_its_handover_fails) {
 }
 END_TEST
 
+/* Of five nodes, the first two that run the newer version have the state. One of them dies just before the third starts. */
+START_TEST(handover_to_a_node_that_has_just_died_is_repeated_with_pauses) {
+    form_and_upgrade(5, 0);
+    put(cluster);
+    upgrade(get_follower(1));
+    upgrade(get_follower(2));
+    stop(cluster, get_follower(3));
+    cluster_kill(cluster, get_follower((size_t)_i));
+    start(cluster, get_follower(3), &newer);
+    start(cluster, get_follower((size_t)_i), &newer);
+    cluster_run(cluster, 3 * ELECTION_MS);
+    ck_assert_ptr_eq(cluster->members[cluster_leader(cluster)].options.machine, &newer);
+    assert_value(cluster_leader(cluster), 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 /* Only the leader and the follower with the newer version have the acknowledged command. */
 static void crash_after_a_write(void) {
     form_and_upgrade(3, 1);
@@ -165,6 +182,7 @@ static void add_tests(TCase *tcase) {
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, leader_hands_over_once_a_majority_runs_another_version, 3, 6);
     tcase_add_test(tcase, outvoted_leader_takes_no_write_while_its_handover_fails);
+    tcase_add_loop_test(tcase, handover_to_a_node_that_has_just_died_is_repeated_with_pauses, 1, 3);
     tcase_add_test(tcase, follower_with_the_leaders_version_takes_over_although_its_log_is_shorter);
     tcase_add_test(tcase, followers_with_another_version_wait_for_the_leader);
     tcase_add_test(tcase, follower_that_goes_back_and_loses_its_record_restores_the_results);
