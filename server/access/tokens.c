@@ -4,6 +4,7 @@
 #include "server/access/token_lines.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/json/word.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -252,11 +253,12 @@ void tokens_remind(struct tokens *tokens, uint64_t now_ms, const struct diagnost
 
 /* -- Lookups -- */
 
-/* Compares in constant time, so that timing does not reveal how much of a token was right. */
+/* The time depends only on `size`, so that it does not reveal how much of a token was right. */
 static bool equals_constant_time(const struct token *token, const char padded[TOKENS_TOKEN_MAX], size_t size) {
-    unsigned difference = (unsigned)(token->size ^ size);
-    for (size_t i = 0; i < TOKENS_TOKEN_MAX; i++) {
-        difference |= (unsigned char)token->text[i] ^ (unsigned char)padded[i];
+    static_assert(TOKENS_TOKEN_MAX % sizeof(uint64_t) == 0);
+    uint64_t difference = token->size ^ size;
+    for (size_t at = 0; at < size; at += sizeof difference) {
+        difference |= json_word_load(token->text + at) ^ json_word_load(padded + at);
     }
     return difference == 0;
 }
@@ -266,11 +268,12 @@ const struct token_lines *tokens_get_lines(const struct tokens *tokens) {
 }
 
 const struct token *tokens_find_secret(const struct tokens *tokens, const char *text, size_t size) {
-    char padded[TOKENS_TOKEN_MAX] = {0};
-    const struct token *found = nullptr;
-    if (size <= TOKENS_TOKEN_MAX) {
-        memcpy(padded, text, size);
+    if (size > TOKENS_TOKEN_MAX) {
+        return nullptr;
     }
+    char padded[TOKENS_TOKEN_MAX] = {0};
+    memcpy(padded, text, size);
+    const struct token *found = nullptr;
     for (size_t i = 0; i < tokens->lines.secrets.count; i++) {
         const struct token *token = &tokens->lines.secrets.tokens[i];
         found = equals_constant_time(token, padded, size) ? token : found;

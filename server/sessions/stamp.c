@@ -60,7 +60,8 @@ struct attribution_members {
 };
 
 /* Takes the member that begins with exactly `label` from scanned text. Returns false if another one comes. */
-static inline bool take_member(struct json_cursor *cursor, const char *label, struct json_span *out_value) {
+__attribute__((always_inline)) static inline bool take_member(struct json_cursor *cursor, const char *label,
+                                                              struct json_span *out_value) {
     const size_t size = strlen(label);
     if ((size_t)(cursor->end - cursor->at) <= size || memcmp(cursor->at, label, size) != 0 || cursor->at[size] <= ' ') {
         return false;
