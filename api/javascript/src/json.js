@@ -42,8 +42,8 @@ export function decode(text, parseInteger = BigInt) {
  */
 function isPlainJson(value, level) {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
-  if (typeof value === "object") return value === null || isPlainObject(value, level);
-  return typeof value === "string" || typeof value === "boolean";
+  if (typeof value !== "object" || value === null) return typeof value === "string" || typeof value === "boolean" || value === null;
+  return level < PLAIN_LEVELS_MAX && (Array.isArray(value) ? isPlainArray(value, level) : isPlainObject(value, level));
 }
 
 /**
@@ -52,8 +52,6 @@ function isPlainJson(value, level) {
  */
 function isPlainObject(value, level) {
   if (value.toJSON) return value.toJSON === Date.prototype.toJSON && Number.isFinite(Number(value));
-  if (level === PLAIN_LEVELS_MAX) return false;
-  if (Array.isArray(value)) return isPlainArray(value, level);
   const isLiteral = value.constructor === Object && !value[Symbol.toStringTag]; // Is much faster than `toString`.
   if (!isLiteral && Object.prototype.toString.call(value) !== "[object Object]") return false;
   for (const name in value) {
@@ -63,8 +61,9 @@ function isPlainObject(value, level) {
   return true;
 }
 
-/** @param {unknown[]} array @param {number} level @returns {boolean} */
+/** @param {any} array @param {number} level @returns {boolean} */
 function isPlainArray(array, level) {
+  if (array.toJSON) return false;
   for (let i = 0; i < array.length; i++) if (!isPlainJson(array[i], level + 1)) return false;
   return true;
 }

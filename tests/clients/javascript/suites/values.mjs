@@ -30,7 +30,8 @@ export const tests = {
       await db.put("k", Object.defineProperty({}, "toJSON", { value: () => number }));
       equal(await db.get("k"), number);
     }
-    for (const value of [nest(NaN, 200), nest(new Set(), 2), Array(1), Object.assign(new Date(0), { toJSON: () => NaN })]) {
+    const disguised = [new Date(0), []].map((value) => Object.assign(value, { toJSON: () => NaN }));
+    for (const value of [nest(NaN, 200), nest(new Set(), 2), Array(1), ...disguised]) {
       await rejects(db.put("k", value), TypeError);
     }
   },
