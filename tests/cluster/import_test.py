@@ -3,12 +3,14 @@
 import base64
 import http.server
 import json
+import re
+import string
 import threading
 import unittest
 
 from harness import ClusterTest, wait_for
 from key_stream_proxy import relay_until_synced, send_head
-from raftctl import FAILED, WRONG, ctl, url
+from raftctl import DONE, FAILED, WRONG, ctl, url
 
 MACHINES = ("hashmap", "etcd")
 CONSUL_LOCK, CONSUL_SEMAPHORE = 0x2DDCCBC058A50C18, 0xE0F69A2BAA414DE0
@@ -34,16 +36,20 @@ def format_lines(*entries):
 
 
 class InterferingProxy(http.server.BaseHTTPRequestHandler):
-    """Calls `interfere` once, just before the first write of an import."""
+    """Calls `interfere` once, just before the first write of an import. Records the `streams`, and reports `level` if it is set."""
 
     def forward(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if "watch" in self.path:
+            self.server.streams.append(self.path)
             relay_until_synced(self)
             return
         if (self.command == "PUT" or "session=" in self.path) and self.server.interfere:
             self.server.interfere.pop()()
         response = self.server.node.ask(self.command, self.path, body, dict(self.headers))
+        if self.path.startswith("/v1/status") and self.server.level is not None:
+            response.body = re.sub(rb'"reached":\d+', b'"reached":%d' % self.server.level, response.body)
+            response.headers.replace_header("Content-Length", str(len(response.body)))
         send_head(self, response.status, response.headers.items())
         self.wfile.write(response.body)
 
@@ -57,6 +63,14 @@ class ImportCase(ClusterTest):
 
     def ctl(self, *arguments, **options):
         return ctl(*arguments, endpoints=self.endpoints, **options)
+
+    def start_proxy(self, *interfere, level=None):
+        proxy = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), InterferingProxy))
+        proxy.node, proxy.interfere, proxy.level, proxy.streams = self.node, list(interfere), level, []
+        threading.Thread(target=proxy.serve_forever, args=[0.01], daemon=True).start()
+        self.addCleanup(proxy.shutdown)
+        self.endpoints = f"http://127.0.0.1:{proxy.server_port}"
+        return proxy
 
     def read_keys(self):
         """Returns the value and the version of each key."""
@@ -135,12 +149,28 @@ class TtlTest(ImportCase):
             self.assert_rejects("".join(f"{one}=1\n" for one in keys), f"key '{key}': it has a TTL")
             self.ctl("del", key)
 
+    def test_the_keys_are_read_once_and_in_few_streams(self):
+        text = "".join(f"{first}/{last}=1\n" for first in string.ascii_lowercase for last in "ab")
+        for machine in MACHINES:
+            with self.subTest(machine):
+                self.start(machine)
+                proxy = self.start_proxy()
+                self.ctl("import", "-", given=text)
+                self.assertCountEqual(proxy.streams, set(proxy.streams))
+                self.assertIn(len(proxy.streams), range(1, 33))
+
+    def test_only_hashmap_needs_level_8_to_keep_a_lock(self):
+        for machine, code in ("hashmap", FAILED), ("etcd", DONE):
+            with self.subTest(machine):
+                self.start(machine)
+                self.ctl("put", "lock", "holder", "--ttl", "1h")
+                self.start_proxy(level=7)
+                error = self.ctl("import", "-", "--lossy", given="lock=other", code=code)[1]
+                self.assertEqual(("finish the upgrade" in error, self.read_values()), (code == FAILED, {"lock": "holder"}))
+
     def import_while_a_lock_is_taken(self, value):
-        proxy = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), InterferingProxy))
-        proxy.node, proxy.interfere = self.node, [lambda: self.node.ask("PUT", "/v1/kv/lock?ttl=1h", b"holder")]
-        threading.Thread(target=proxy.serve_forever, args=[0.01], daemon=True).start()
-        self.addCleanup(proxy.shutdown)
-        return ctl("import", "-", endpoints=f"http://127.0.0.1:{proxy.server_port}", given=f"lock={value}\nz=1", code=FAILED)[1]
+        self.start_proxy(lambda: self.node.ask("PUT", "/v1/kv/lock?ttl=1h", b"holder"))
+        return self.ctl("import", "-", given=f"lock={value}\nz=1", code=FAILED)[1]
 
     def test_a_lock_that_is_taken_during_the_import_stays(self):
         for machine in MACHINES:

@@ -11,14 +11,14 @@ RAFTCTL = os.path.join(os.path.dirname(os.path.abspath(RAFTD)), "raftctl")
 DONE, FAILED, WRONG, UNKNOWN, UNAVAILABLE = range(5)
 
 
-def ctl(*arguments, endpoints=None, given=None, environment=None, code=DONE):
+def ctl(*arguments, endpoints=None, given=None, environment=None, code=DONE, within=()):
     """Standard output and error of a run that must end with `code`."""
     surroundings = {name: value for name, value in os.environ.items() if not name.startswith("RAFTCTL_")}
     if endpoints is not None:
         surroundings["RAFTCTL_ENDPOINTS"] = endpoints
     taken = {"stdin": given} if isinstance(given, int) else {"input": given}
     # If lock or exec shared the tests' process group, the kernel would thaw their frozen nodes whenever its command ends.
-    ran = subprocess.run([RAFTCTL, *arguments], **taken, capture_output=True, text=True, timeout=60, check=False, start_new_session=True,
+    ran = subprocess.run([*within, RAFTCTL, *arguments], **taken, capture_output=True, text=True, timeout=60, check=False, start_new_session=True,
                          env={**surroundings, **(environment or {})})
     assert ran.returncode == code, f"{arguments}: {ran.returncode} instead of {code}: {ran.stdout}{ran.stderr}"
     return ran.stdout, ran.stderr

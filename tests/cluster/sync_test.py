@@ -12,6 +12,7 @@ import unittest
 
 from harness import ClusterTest
 from key_stream_proxy import relay_until_synced, send_head
+from processes import AS_USER
 from raftctl import FAILED, UNKNOWN, WRONG, ctl, url
 
 MACHINES = ("hashmap", "etcd")
@@ -24,6 +25,12 @@ FILES = {
 
 def encode(text):
     return base64.b64encode(text.encode()).decode()
+
+
+def replace_result(response, **members):
+    response.body = json.dumps({"index": response.json()["index"], "term": 2, **members}).encode()
+    response.headers.replace_header("Content-Length", str(len(response.body)))
+    return response
 
 
 class Proxy(http.server.BaseHTTPRequestHandler):
@@ -167,6 +174,18 @@ class FolderTest(SyncCase):
         self.assertIn("config/d/x: it is a pipe", self.ctl("import", folder, code=FAILED)[1])
         self.assertIn("cannot be read", self.sync(parent / "missing", "--prune", code=FAILED)[1])
 
+    def test_an_unreadable_file_or_folder_prunes_nothing(self):
+        self.start()
+        folder = self.make_folder({"a": b"1", "d/b": b"2"})
+        self.sync(folder)
+        for name, mode in ("d/b", 0), ("d", 0), ("d", 0o400):  # The last can be opened, but not listed.
+            with self.subTest(name=name, mode=mode):
+                (folder / name).chmod(mode)
+                error = self.sync(folder, "--prune", code=FAILED, within=AS_USER)[1]
+                (folder / name).chmod(0o700)
+                self.assertIn(f"{folder / name}: it cannot be read: Permission denied", error)
+                self.assertEqual(self.read_values(), {"app/a": "1", "app/d/b": "2"})
+
 
 class ChangeTest(SyncCase):
     def test_changes_are_listed_in_order_and_values_only_on_request(self):
@@ -251,7 +270,7 @@ class GuardTest(SyncCase):
         self.start()
         self.sync("a=1\nb=2")
         for source in "", "# comment", "{}", "[]", self.make_folder({}), self.make_folder({".keep": b"", "d/.keep": b""}), \
-                '{"op":"set","key":"app/lock","value":1,"ttl_ms":9000}':
+                '{"op":"set","key":"app/lock","value":1,"ttl_ms":9000}', '{"header":{"revision":9}}':
             with self.subTest(source):
                 self.assert_rejects(source, "the source is empty", "--prune", "--lossy")
                 self.assertEqual(self.sync(source)[0], [])
@@ -308,6 +327,7 @@ class GuardTest(SyncCase):
             with self.subTest(machine):
                 self.start(machine, tokens=f"admin {ADMIN}\nread:app/ {READER}\nwrite:app/ {WRITER}\n", token=ADMIN)
                 reader, writer = {"RAFTCTL_TOKEN": READER}, {"RAFTCTL_TOKEN": WRITER}
+                self.assertRegex(self.sync("a=1", code=FAILED)[1], r"\Araftctl: unauthorized: .*\n\Z")
                 self.assertEqual(self.sync("a=1", environment=writer)[0], ["+ app/a"])
                 self.assertEqual(self.sync("b=1", "--prune", "--dry-run", environment=reader)[0], ["- app/a", "+ app/b"])
                 lines, error = self.sync("b=1", "--prune", environment=reader, code=FAILED)
@@ -347,15 +367,19 @@ class RaceTest(SyncCase):
 
     def test_without_a_result_the_keys_show_the_outcome(self):
         def omit_result(send):
-            response = send()
-            response.body = json.dumps({"index": response.json()["index"], "term": 2, "result_omitted": True}).encode()
-            response.headers.replace_header("Content-Length", str(len(response.body)))
-            return response
+            return replace_result(send(), result_omitted=True)
         self.start()
         self.start_proxy(omit_result)
         self.assertEqual(self.sync("a=1")[0], ["+ app/a"])
         self.start_proxy(lambda send: self.node.ask("PUT", "/v1/kv/app/a", b"other") and omit_result(send))
         self.assertEqual(self.sync("a=2", code=UNKNOWN)[0], [])
+
+    def test_a_limit_in_the_result_names_import(self):
+        self.start("etcd")
+        self.start_proxy(lambda send: replace_result(send(), result={"error": "etcdserver: too many keys", "code": 8}))
+        lines, error = self.sync("a=1", code=FAILED)
+        self.assertEqual(lines, [])
+        self.assertRegex(error, "1 key is too large for one transaction: etcdserver: too many keys; raftctl import.*\n.*nothing was written")
 
     def test_an_unknown_outcome_prints_no_change(self):
         def apply_and_fail(send):

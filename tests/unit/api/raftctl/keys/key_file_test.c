@@ -273,6 +273,7 @@ START_TEST(dotenv_reports_a_loss_where_other_readers_differ) {
     static const char *const cases[][3] = {
         {"A='it\\'s' # c\nB='a\\''", "1:A=it's;2:B=a';", ""},
         {"A='$B'\nB=5$ $1\nC=\"\\d\\\\b\"\nD=a #b", "1:A=$B;2:B=5$ $1;3:C=\\d\\b;4:D=a;", ""},
+        {"A=abc\nB=5$", "1:A=abc;2:B=5$;", ""},
         {"A=1\nB=${A}", "1:A=1;2:B=${A};", "2: ${...}"},
         {"A='${B}'", "1:A=${B};", "1: ${...}"},
         {"A=\"x/$B\"", "1:A=x/$B;", "1: ${...}"},
