@@ -27,6 +27,9 @@ $(BUILD)/tests/simulation/cluster.o $(BUILD)/tests/fuzz/cluster.o: $(cluster_sou
 	@mkdir -p $(@D)
 	$(call say,compile)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -MMD -MP -c -o $@ $<
 
+# The tests of raftctl use the fake nodes of the client's tests.
+raftctl_harness := $(BUILD)/tests/unit/api/client/fake_server.o
+
 define archive_tests
 $(1)_tests := $$(patsubst %.c,$$(BUILD)/%,$$(call unit_sources,$(1),*_test.c))
 $(1)_helpers := $$(patsubst %.c,$$(BUILD)/%.o,$$(filter-out %_test.c $$(cluster_source),$$(call unit_sources,$(1),*.c)))

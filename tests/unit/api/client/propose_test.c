@@ -1,5 +1,6 @@
 #include "tests/unit/api/client/client_case.h"
 
+#include "api/client/client.h"
 #include "api/client/clock.h"
 #include "api/client/learn.h"
 #include "tests/support/check_main.h"
@@ -193,6 +194,21 @@ START_TEST(a_key_of_ones_own_is_sent_as_it_is) {
 }
 END_TEST
 
+START_TEST(waiting_proposal_keeps_nothing_of_the_previous_response) {
+    begin_alone((struct raftclient_options){.connect_ms = 5000});
+    fake_answer(&fakes[0], 200, LEADS, DUPLICATE);
+    fake_problem(&fakes[0], 412, "condition_failed", "rejected", LEADS);
+    is_result(propose_waiting(client, "first", "1", 250, 0), "{}");
+    ck_assert(fake_asked(&fakes[0], 0, "POST /v1/propose?wait=250ms&timeout=", "\r\nIdempotency-Key: first\r\n"));
+    const struct raftclient_answer *response = propose_waiting(client, "second", "1", 250, 0);
+    is_problem(response, RAFTCLIENT_REJECTED, "condition_failed");
+    ck_assert_ptr_null(response->result);
+    ck_assert(!response->duplicate);
+    ck_assert_uint_eq(response->attempts, 1);
+    end();
+}
+END_TEST
+
 START_TEST(an_answer_that_is_none_leaves_the_outcome_open) {
     begin_alone((struct raftclient_options){.use_keys = true});
     fake_answer(&fakes[0], 200, LEADS, "<html>welcome to the hotel</html>");
@@ -286,6 +302,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_refusal_after_a_doubtful_attempt_does_not_say_what_became_of_that_one);
     tcase_add_test(tcase, with_keys_a_retry_has_the_same_one_and_the_next_proposal_another);
     tcase_add_test(tcase, a_key_of_ones_own_is_sent_as_it_is);
+    tcase_add_test(tcase, waiting_proposal_keeps_nothing_of_the_previous_response);
     tcase_add_test(tcase, an_answer_that_is_none_leaves_the_outcome_open);
     tcase_add_test(tcase, without_a_session_nothing_was_proposed);
     tcase_add_test(tcase, token_that_is_limited_to_operations_switches_to_keys);

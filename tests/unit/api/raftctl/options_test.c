@@ -133,6 +133,10 @@ START_TEST(values_are_read_within_bounds) {
     WRONG("it takes a duration with a unit, such as 500ms, 30s or 1m, of at most 1440m", "status", "--timeout", "5");
     WRONG("it takes table or json", "status", "--output", "yaml");
     WRONG("it must not be empty", "status", "--endpoints", "");
+    WRONG("it must not be empty", "revert", "--except", "");
+    RUNS("revert", "--except", "a/1", "--except=a/2");
+    ck_assert_uint_eq(options.except_count, 2);
+    ck_assert_str_eq(options.except[1], "a/2");
 }
 END_TEST
 
