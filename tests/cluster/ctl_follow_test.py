@@ -55,6 +55,7 @@ class FollowTest(ConsumerTest):
         self.put("app/A", "2")
         self.wait_values("12")
         self.assertEqual(self.read("log").count("an outage has begun"), 2)
+        self.assertNotIn("deleted", self.read("log"))
 
     def test_a_stale_start_keeps_a_file_until_a_majority_confirms_the_value(self):
         cluster = self.begin(3)

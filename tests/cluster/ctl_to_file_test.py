@@ -35,7 +35,9 @@ class OnceTest(ConsumerTest):
         (self.folder / "sub/link").symlink_to("real")
         real = self.folder / "sub/real"
         self.put("key", "old")
-        self.ctl(*GET)
+        self.folder.chmod(0o500)  # Only the folder of the real file must be writable.
+        self.ctl(*GET, within=AS_USER)
+        self.folder.chmod(0o700)
         owner = (1234, 4321) if os.geteuid() == 0 else (os.geteuid(), os.getegid())
         os.chown(real, *owner)
         real.chmod(0o2754)
@@ -97,6 +99,7 @@ class WatchTest(ConsumerTest):
         for machine in ("hashmap", "etcd"):
             self.begin(machine=machine)
             process = self.watch(RECORD + "; exit 3")
+            process.send_signal(signal.SIGCONT)  # A shell sends it with fg or bg.
             self.put("key", "1")
             self.put("key", "secret")
             self.wait_file("seen", "1secret")

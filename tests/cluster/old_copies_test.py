@@ -37,6 +37,11 @@ class OldCopies(ClusterTest):
         self.assertIn(b"newer", backup.stdout)
         self.assertIn(b"contradicts", backup.stderr)
 
+    def assert_saves_older_state(self, *nodes):
+        backup = save_backup(*nodes).stdout
+        self.assertIn(b"older", backup)  # The newer state has this value, too, in its history of keys.
+        self.assertNotIn(b"newer", backup)
+
     def put_copies_back(self, are_stopped):
         """Returns the cluster once its last node has noticed that. Stopped nodes elect their next leader twice in one term."""
         cluster = self.cluster(3, extra=("--snapshot-entries", "100")).start()
@@ -84,10 +89,10 @@ class OldCopies(ClusterTest):
         self.assertEqual([code for code, found in read_findings(copied[0]).items() if found["severity"] == "problem"], ["contradicted"])
         self.assertIn("save that of the other nodes", read_findings(copied[0])["contradicted"]["command"])
         self.assert_serves_only_backups(newest)
-        self.assertIn(b"older", save_backup(newest, *copied).stdout)
+        self.assert_saves_older_state(newest, *copied)
         leader, follower = sorted(copied, key=lambda node: node.status()["role"] != "leader")
         leader.kill()
-        self.assertIn(b"older", save_backup(follower).stdout)  # The other state has the higher index.
+        self.assert_saves_older_state(follower)  # The other state has the higher index.
 
         newest.kill()
         leader.start()

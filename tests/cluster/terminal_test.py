@@ -66,6 +66,16 @@ class LockTest(TerminalTest):
         terminal.wait(PROMPT)
         self.wait_free()
 
+    def test_the_wait_is_announced_unless_the_timeout_is_zero(self):
+        terminal = self.start_node_and_terminal()
+        self.node.propose({"op": "set", "key": "job", "value": "worker-1", "ttl_ms": 3600000})
+        terminal.run("raftctl lock job --timeout 0s -- true; echo code $?.")
+        self.assertEqual(terminal.wait("waiting", "code 4."), "code 4.")
+        terminal.run("raftctl lock job -- true; echo code $?.")
+        terminal.wait('waiting for the lock "job", held by "worker-1"')
+        self.node.propose({"op": "delete", "key": "job"})
+        terminal.wait("code 0.")
+
     def test_ctrl_c_aborts_the_calling_script(self):
         terminal = self.start_node_and_terminal()
         self.write_file("script", "raftctl lock job -- tee started", "touch went-on")  # A shell may miss Ctrl-C between two commands.
