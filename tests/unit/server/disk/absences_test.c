@@ -173,6 +173,14 @@ START_TEST(damaged_file_gives_ordered_record) {
 }
 END_TEST
 
+START_TEST(record_without_a_kind_is_dropped) {
+    lose_majority(3000);
+    ck_assert_int_eq(pwrite(absences.descriptor, "", 1, ABSENCES_HEADER_SIZE + ABSENCES_RECORD_SIZE - 1), 1);
+    crash_node(10);
+    ck_assert_uint_eq(absences.count, 0);
+}
+END_TEST
+
 START_TEST(downtimes_of_version_2_are_kept) {
     uint8_t bytes[1 + (32 * 264)] = {2};
     const uint64_t fields[] = {WALL_MS - 9000, WALL_MS - 2000, 1, 2, 3};
@@ -220,6 +228,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, oldest_absences_are_dropped);
     tcase_add_test(tcase, record_from_the_future_is_dropped);
     tcase_add_test(tcase, damaged_file_gives_ordered_record);
+    tcase_add_test(tcase, record_without_a_kind_is_dropped);
     tcase_add_test(tcase, downtimes_of_version_2_are_kept);
     tcase_add_test(tcase, failed_write_is_repeated);
     tcase_add_test(tcase, store_in_memory_records_without_a_file);

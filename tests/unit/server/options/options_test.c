@@ -334,6 +334,7 @@ START_TEST(identical_nodes_are_told_a_name_and_a_number) {
     wrong("--discover raftd:8001 --expect 3 --replace", "", "cannot be used with");
     wrong("--discover raftd:8001 --expect 3 --tls-cert c --tls-key k", "", "certificate");
     wrong("--discover raftd:8001 --expect 3", "", "other nodes cannot reach --listen 127.0.0.1");
+    wrong("--discover raftd:8001 --expect 3 --listen 0.0.0.0:8001 --token-file a", "", "--discover has no TLS");
     struct options options = good("--discover raftd:8001 --expect 3 --listen 0.0.0.0:8001 --insecure --allow-host a", "");
     ck_assert_str_eq(options.discover, "raftd:8001");
     ck_assert_uint_eq(options.expect, 3);

@@ -88,6 +88,10 @@ START_TEST(token_entry_is_forwarded_only_alone_and_not_as_an_expiry) {
     if (_i == 0) {
         ck_assert(read.propose.unchecked_from == 12 && json_span_is(read.propose.commands[0], revocation));
         message_request_clear(&read);
+        char *in_session = changed(text, "origins", "[{\"at\":0,\"type\":\"token\",\"session\":17}]");
+        ck_assert(!message_request_read(MESSAGE_PROPOSE, value_of(in_session), nullptr, &read, &problem));
+        ck_assert_ptr_nonnull(strstr(problem.detail, "no change of the tokens"));
+        free(in_session);
     }
     free(text);
 }

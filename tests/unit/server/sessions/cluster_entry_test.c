@@ -45,6 +45,15 @@ START_TEST(budget_needs_its_exact_text_and_a_valid_size) {
 }
 END_TEST
 
+START_TEST(token_entry_has_a_value_after_its_first_name) {
+    static const char text[] = "{\"token\":\"expire\"}";
+    struct raft_entry entry = {.type = RAFT_SESSION, .data = text, .size = sizeof text - 1};
+    ck_assert(cluster_entry_is_token(&entry));
+    entry.size = sizeof "{\"token\":" - 1;
+    ck_assert(!cluster_entry_is_token(&entry));
+}
+END_TEST
+
 START_TEST(cluster_entry_is_a_session_entry_with_data) {
     ck_assert(cluster_entry_is(&(struct raft_entry){.type = RAFT_SESSION, .data = "{\"level\":2}", .size = 11}));
     ck_assert(!cluster_entry_is(&(struct raft_entry){.type = RAFT_SESSION, .session = 17}));
@@ -56,6 +65,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_entry_round_trips_through_its_fixed_text);
     tcase_add_test(tcase, unknown_text_is_rejected);
     tcase_add_test(tcase, budget_needs_its_exact_text_and_a_valid_size);
+    tcase_add_test(tcase, token_entry_has_a_value_after_its_first_name);
     tcase_add_test(tcase, cluster_entry_is_a_session_entry_with_data);
 }
 

@@ -34,6 +34,7 @@ START_TEST(stamped_entry_keeps_its_time_seed_key_and_command) {
         assert_text(stamp_of_entry(&entry), rows[i].stamp);
         assert_text(stamp_key_of_entry(&entry), rows[i].key);
         assert_text((struct json_span){entry.data, entry.size}, "[1]");
+        ck_assert_uint_eq(entry.buffer->size, entry.key_size + entry.size);
         struct machine_stamp found = {0};
         ck_assert(stamp_read(stamp_of_entry(&entry), &found));
         ck_assert_uint_eq(found.utc_ms, example.utc_ms);

@@ -25,6 +25,8 @@ static void set_word(struct database *database, size_t page, size_t word, uint32
 static struct database make_database(void) {
     struct database database;
     memset(&database, 'x', sizeof database);
+    set_word(&database, 1, NEXT_WORD, 0); /* Only its number shows that page 1 is no trunk. */
+    set_word(&database, 1, LEAF_COUNT_WORD, 0);
     set_word(&database, 1, PAGE_BYTES_WORD, PAGE_BYTES << 16);
     set_word(&database, 1, FIRST_TRUNK_WORD, 2);
     set_word(&database, 2, NEXT_WORD, 4);

@@ -338,7 +338,8 @@ static struct cluster *without_its_founder(uint64_t seed) {
     return cluster;
 }
 
-START_TEST(aborted_replacement_of_a_removed_id_is_repeated) {
+/* Returns a cluster whose leader has aborted the replacement of node 1. That node has begun its log, and is cut off. */
+static struct cluster *abort_replacement() {
     struct cluster *cluster = without_its_founder(36);
     cluster->network_ms = 20;
     cluster_start(cluster, 0);
@@ -349,8 +350,24 @@ START_TEST(aborted_replacement_of_a_removed_id_is_repeated) {
     cluster_set_around(cluster, cluster->lost, 0, true);
     cluster_run(cluster, 3 * RAFT_CATCH_UP_SILENCE_MS);
     assert_members(cluster, 1, "2");
+    return cluster;
+}
+
+START_TEST(aborted_replacement_of_a_removed_id_is_repeated) {
+    struct cluster *cluster = abort_replacement();
     cluster_set_around(cluster, cluster->lost, 0, false);
     members_await(cluster, 0, "1,2");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(removed_id_stays_out_after_a_restart_without_replace) {
+    struct cluster *cluster = abort_replacement();
+    cluster->members[0].options.replace = false;
+    cluster_restart(cluster, 0);
+    cluster_set_around(cluster, cluster->lost, 0, false);
+    cluster_run(cluster, 30 * ELECTION_MS);
+    assert_members(cluster, 1, "2");
     cluster_destroy(cluster);
 }
 END_TEST
@@ -674,6 +691,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, removed_id_waits_until_a_client_adds_it);
     tcase_add_test(tcase, leader_rejects_the_join_of_a_removed_id);
     tcase_add_test(tcase, aborted_replacement_of_a_removed_id_is_repeated);
+    tcase_add_test(tcase, removed_id_stays_out_after_a_restart_without_replace);
     tcase_add_test(tcase, there_is_room_for_the_cure_of_a_lost_disk);
     tcase_add_test(tcase, what_there_is_no_room_for_is_left_out_and_not_cut);
     tcase_add_test(tcase, who_reads_of_the_disk_that_was_lost_does_not_stand_for_it);

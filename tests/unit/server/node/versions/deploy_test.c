@@ -46,6 +46,17 @@ START_TEST(leader_hands_over_once_a_majority_runs_another_version) {
 }
 END_TEST
 
+START_TEST(dead_voter_does_not_count_for_another_version) {
+    form_and_upgrade(5, 2);
+    cluster_kill(cluster, get_follower(1));
+    cluster_run(cluster, 2 * ELECTION_MS);
+    upgrade(get_follower(3));
+    put(cluster);
+    ck_assert_uint_eq(cluster_leader(cluster), leader);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(outvoted_leader_takes_no_write_while_its_handover_fails) {
     form_and_upgrade(3, 0);
     for (size_t i = 1; i < 3; i++) {
@@ -157,6 +168,15 @@ START_TEST(node_halts_after_a_replay_that_differs_and_saves_nothing) {
 }
 END_TEST
 
+START_TEST(recovery_checks_the_replay_too) {
+    reject_new_command(1);
+    cluster->members[0].options.sole_voter = true;
+    restart_with_other_code(0);
+    ck_assert(cluster_status(cluster, 0).machine.is_halted);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(snapshot_from_the_leader_ends_the_halt) {
     reject_new_command(3);
     restart_with_other_code(get_follower(1));
@@ -181,12 +201,14 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, leader_hands_over_once_a_majority_runs_another_version, 3, 6);
+    tcase_add_test(tcase, dead_voter_does_not_count_for_another_version);
     tcase_add_test(tcase, outvoted_leader_takes_no_write_while_its_handover_fails);
     tcase_add_loop_test(tcase, handover_to_a_node_that_has_just_died_is_repeated_with_pauses, 1, 3);
     tcase_add_test(tcase, follower_with_the_leaders_version_takes_over_although_its_log_is_shorter);
     tcase_add_test(tcase, followers_with_another_version_wait_for_the_leader);
     tcase_add_test(tcase, follower_that_goes_back_and_loses_its_record_restores_the_results);
     tcase_add_test(tcase, node_halts_after_a_replay_that_differs_and_saves_nothing);
+    tcase_add_test(tcase, recovery_checks_the_replay_too);
     tcase_add_test(tcase, snapshot_from_the_leader_ends_the_halt);
     tcase_add_test(tcase, replay_serves_no_stale_read_before_it_is_checked);
 }

@@ -73,6 +73,17 @@ START_TEST(old_log_entries_replay_but_new_ones_are_rejected) {
 }
 END_TEST
 
+START_TEST(old_log_entry_with_a_repeated_member_applies_the_last) {
+    struct driver etcd = etcd_driver_at(MACHINE_LEVEL_EVENTS);
+    const struct json_span command = BYTES("{\"put\":{" KEY("YQ==") "," KEY("Yg==") "}}");
+    ck_assert_int_eq(etcd.machine->check(command.data, command.size, bytes_output(&etcd.why)), MACHINE_REFUSED);
+    ck_assert_int_eq(etcd.machine->apply(etcd.state, ++etcd.index, command.data, command.size, bytes_output(&etcd.result)),
+                     MACHINE_DONE);
+    ck_assert_ptr_nonnull(strstr(driver_query(&etcd, "{\"range\":{" ALL "}}"), KEY("Yg==")));
+    driver_destroy(&etcd);
+}
+END_TEST
+
 static void assert_decoded_txn(struct json_span bytes, const char *expected, bool read_only) {
     struct etcd_request request = {.call = ETCD_CALL_TXN};
     struct etcd_arena arena = {0};
@@ -142,6 +153,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, other_ambiguous_requests_are_rejected);
     tcase_add_test(tcase, null_and_zero_members_do_not_count);
     tcase_add_loop_test(tcase, old_log_entries_replay_but_new_ones_are_rejected, 1, MACHINE_LEVEL_EVENTS);
+    tcase_add_test(tcase, old_log_entry_with_a_repeated_member_applies_the_last);
     tcase_add_loop_test(tcase, key_that_was_put_before_its_lease_ends_with_it_on_every_node, 0, 2);
     tcase_add_test(tcase, last_member_counts_in_protobuf);
 }
