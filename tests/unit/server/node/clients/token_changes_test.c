@@ -359,6 +359,46 @@ START_TEST(leader_appends_one_entry_for_an_expiry_and_none_before) {
 }
 END_TEST
 
+/* Makes a check for expired tokens due, and runs it. Returns the time for which the node then schedules a turn. */
+static uint64_t check_expiry(struct node *node) {
+    const uint64_t before_ms = *node->wake_ms;
+    *node->wake_ms = UINT64_MAX;
+    node->token_changes->expiry_ms = node->now_ms;
+    token_changes_turn(node);
+    const uint64_t wake_ms = *node->wake_ms;
+    node_wake(node, before_ms);
+    return wake_ms;
+}
+
+START_TEST(leader_wakes_for_the_expiry_only_if_it_has_tokens) {
+    form();
+    struct node *node = cluster_node(cluster, leader);
+    client_await(put(leader, nullptr));
+    ck_assert_uint_eq(check_expiry(node), UINT64_MAX);
+    client_await(tokens_issue(cluster, leader, &ISSUED_TOKEN, member_utc_ms(&cluster->members[leader]) + 30'000));
+    ck_assert_uint_eq(check_expiry(node), node->now_ms + TOKEN_CHANGES_EXPIRY_MS);
+}
+END_TEST
+
+START_TEST(expiry_waits_for_earlier_terms_a_paused_clock_and_a_handover) {
+    form();
+    client_await(tokens_issue(cluster, leader, &ISSUED_TOKEN, member_utc_ms(&cluster->members[leader]) + 1000));
+    cluster_run(cluster, 2000);
+    struct node *node = cluster_node(cluster, leader);
+    const raft_index last = raft_last_index(node->core);
+    const raft_term term = raft_current_term(node->core);
+    node->applier.applied.term = _i == 0 ? term - 1 : term;
+    node->cluster_time->paused = _i == 1;
+    node->handover->is_active = _i == 2;
+    check_expiry(node);
+    node->applier.applied.term = term;
+    node->cluster_time->paused = node->handover->is_active = false;
+    ck_assert_uint_eq(raft_last_index(node->core), last);
+    check_expiry(node);
+    ck_assert_uint_eq(raft_last_index(node->core), last + 1);
+}
+END_TEST
+
 START_TEST(token_issues_no_heir_in_the_turn_of_its_revocation) {
     form();
     tokens_revoke(cluster, leader, &FILE_TOKEN);
@@ -403,6 +443,30 @@ START_TEST(follower_that_may_have_missed_the_level_does_not_ask_for_an_upgrade) 
     assert_problem(client_await(tokens_revoke(cluster, follower, &FILE_TOKEN)), PROBLEM_NOT_READY, false);
     cluster_run(cluster, 3 * ELECTION_MS);
     assert_problem(client_await(tokens_revoke(cluster, follower, &FILE_TOKEN)), PROBLEM_NO_LEADER, false);
+}
+END_TEST
+
+START_TEST(leader_asks_for_an_upgrade_whatever_its_predecessor_has_sent) {
+    cluster_set_levels_unknown(cluster, 0, 1);
+    form();
+    struct node *node = cluster_node(cluster, leader);
+    node->leader_commit = raft_last_index(node->core) + 1;
+    assert_problem(client_await(tokens_revoke(cluster, leader, &FILE_TOKEN)), PROBLEM_LEVEL_TOO_LOW, false);
+}
+END_TEST
+
+/* The change is queued before the node detects its removal. A removed node forwards to a leader that others report. */
+START_TEST(removed_node_forwards_no_change_to_an_older_cluster) {
+    cluster_set_levels_unknown(cluster, 0, 1);
+    form();
+    cluster_set_around(cluster, cluster->lost, follower, true);
+    assert_problem(client_await(members_by_id(cluster, leader, CHANGE_REMOVE, follower)), PROBLEM_NONE, false);
+    cluster_run(cluster, 3 * ELECTION_MS);
+    struct client *client = tokens_revoke(cluster, follower, &FILE_TOKEN);
+    cluster_set_around(cluster, cluster->lost, follower, false);
+    cluster->fate = delay_forwards; /* The leader would reject it, but one of the previous release cannot read it. */
+    assert_problem(client_await(client), PROBLEM_LEVEL_TOO_LOW, false);
+    ck_assert(own_membership_is_removed(cluster_node(cluster, follower)));
 }
 END_TEST
 
@@ -462,10 +526,14 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, halted_follower_forwards_only_changes_of_the_tokens);
     tcase_add_test(tcase, node_decides_the_lifetime_and_the_expiry);
     tcase_add_test(tcase, leader_appends_one_entry_for_an_expiry_and_none_before);
+    tcase_add_test(tcase, leader_wakes_for_the_expiry_only_if_it_has_tokens);
+    tcase_add_loop_test(tcase, expiry_waits_for_earlier_terms_a_paused_clock_and_a_handover, 0, 3);
     tcase_add_test(tcase, token_issues_no_heir_in_the_turn_of_its_revocation);
     tcase_add_test(tcase, change_follows_the_leadership_that_is_being_transferred);
     tcase_add_test(tcase, only_the_leader_accepts_a_change_before_the_level_is_committed);
     tcase_add_test(tcase, follower_that_may_have_missed_the_level_does_not_ask_for_an_upgrade);
+    tcase_add_test(tcase, leader_asks_for_an_upgrade_whatever_its_predecessor_has_sent);
+    tcase_add_test(tcase, removed_node_forwards_no_change_to_an_older_cluster);
     tcase_add_test(tcase, withdrawn_change_never_takes_effect);
     tcase_add_test(tcase, halted_leader_appends_no_change);
     tcase_add_test(tcase, restored_node_that_awaits_its_members_rejects_a_change);
