@@ -84,6 +84,12 @@ class FreePortTest(ClusterTest):
         self.start(node)
         self.assertEqual(second.ask("PUT", "/v1/kv/k", "v").status, 200)
 
+    def test_an_unusable_address_creates_no_cluster(self):
+        node = self.create("[fe80::1]", "--insecure")  # A link-local address needs an interface.
+        self.assertEqual(node.start().wait_exit(), 1)
+        self.assertRegex(node.log(), r"cannot listen on \S*fe80::1")
+        self.assertFalse(os.path.exists(node.directory))
+
     def test_health_and_doctor_need_the_data_directory(self):
         node = self.create()
         self.start(node)

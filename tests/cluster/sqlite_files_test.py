@@ -113,11 +113,25 @@ class FileTest(SqliteTest):
 
     def test_what_would_have_no_effect_is_rejected(self):
         node = self.begin().nodes[0]
-        for request, name in (({"sql": "SELECT 1", "params": [1]}, "params"), ({"sql": "SELECT last_insert_rowid()"}, "last_insert_rowid")):
+        for request, name in (({"sql": "SELECT 1", "params": [1]}, "params"), ({"sql": "SELECT 1", "dry_run": None}, "dry_run"),
+                              ({"sql": "SELECT last_insert_rowid()"}, "last_insert_rowid")):
             for response in node.propose(request), node.query(request):
                 self.assertEqual(response.status, 422, request)
                 self.assertIn(name, response.json()["detail"])
         self.assertEqual(node.propose({"sql": "PRAGMA journal_mode=WAL", "comment": "tuning"}).status, 200)
+        self.assertEqual(node.propose({"sql": "SELECT ?, ?, ?", "args": [1, "{", {"blob": "00"}]}).status, 200)
+
+    def test_a_row_that_a_trigger_inserts_sets_no_last_rowid(self):
+        self.begin()
+        self.ctl("sql", given=b"CREATE TABLE t (a); CREATE TABLE log (a); INSERT INTO t VALUES (1);"
+                              b"CREATE TRIGGER g AFTER UPDATE ON t BEGIN INSERT INTO log VALUES (new.a); END;")
+        self.assertIn("has inserted no row", self.ctl("sql", given=b"UPDATE t SET a = 2; SELECT last_insert_rowid();", code=FAILED))
+
+    def test_a_pattern_that_an_index_replaces_leaves_the_length_limit_to_the_others(self):
+        node = self.begin().nodes[0]
+        self.ctl("sql", given=b"CREATE TABLE t (name TEXT UNIQUE, n); INSERT INTO t VALUES ('xb', 1), ('xa', 2);")
+        response = node.query({"sql": "SELECT n FROM t WHERE name GLOB ? AND n NOT GLOB ?", "args": ["x*", "z" * 300]})
+        self.assertEqual(response.json()["result"]["rows"], [[2], [1]])  # The order of the index.
 
     def test_messages_name_a_machine_that_starts(self):
         self.begin()
@@ -174,6 +188,8 @@ class CommandTest(SqliteTest):
         self.assertEqual(self.rows(counts), [[1, 1]])
         self.ctl("sql", given=b"PRAGMA foreign_keys=ON; DELETE FROM p;")
         self.assertEqual(self.rows(counts), [[0, 0]])
+        self.ctl("sql", given=b"PRAGMA foreign_keys=OFF; INSERT INTO c (rowid, p) VALUES (9, 9);")
+        self.assertIn("without their row", self.ctl("sql", given=b"INSERT INTO c (rowid, p) VALUES (8, 8); SELECT 1;", code=FAILED))
 
     def test_the_output_of_a_new_shell_loads(self):
         source = self.create("source.db", (DUMPS / "source.sql").read_text())
@@ -182,6 +198,7 @@ class CommandTest(SqliteTest):
         self.ctl("snapshot", "export", self.folder / "out.db")
         self.assertEqual(read_tables(self.connect("out.db")), read_tables(self.connect(source)))
         self.begin()
+        self.assertIn("line 1: ", self.ctl("sql", given=b"CREATE TABLE sqlite_sequence(name,seq)\nSELECT 1;", code=FAILED))
         self.ctl("sql", "--file", DUMPS / "schema.sql")
         self.assertEqual(self.rows("SELECT count(*) FROM notes JOIN sqlite_sequence"), [[0]])
 
