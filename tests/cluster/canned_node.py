@@ -6,13 +6,16 @@ import threading
 
 
 @contextlib.contextmanager
-def serve(*responses, missing=None):
-    """Yields HOST:PORT of a server that sends each (status, body) once, in this order. The path `missing` gets 404 instead."""
+def serve(*responses, missing=None, requests=None):
+    """Yields HOST:PORT of a server that sends each (status, body) once, in this order. The path `missing` gets 404 instead.
+    The list `requests` gets the (path, body) of all other requests."""
     remaining = iter(responses)
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
-            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            if requests is not None and self.path != missing:
+                requests.append((self.path, sent))
             status, body = (404, b"{}") if self.path == missing else next(remaining)
             self.send_response(status)
             self.send_header("Content-Length", str(len(body)))

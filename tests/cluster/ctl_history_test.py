@@ -354,6 +354,7 @@ class UndoTest(HistoryCase):
         command = f"raftctl revert --prefix large/ --before {first}"
         self.assertIn("probably cannot be reverted", self.ctl(*command.split()[1:], "--dry-run")[1])
         terminal = self.open_terminal()
+        self.assertRegex(self.run_on_terminal(terminal, f"{command} --dry-run"), r"(?s)would restore.*exit=0")
         self.assertRegex(self.run_on_terminal(terminal, command, "\n"), r"nothing was reverted\s+exit=1")
         self.assertEqual(len(self.read_state()), LARGE_REVERT_KEYS + 1)
         self.assertRegex(self.run_on_terminal(terminal, command, "y\n"), r"(?s)this revert cannot be reverted.*exit=0")
