@@ -12,15 +12,13 @@
 
 constexpr size_t ID_DIGITS = 12;
 
-/* Sends a change, and reports its outcome even after a signal. Returns an exit code. */
+/* Returns an exit code. */
 static int send_token_change(struct ctl *ctl, struct raftclient_request request,
                              const struct raftclient_answer **out_response) {
     request.size = sizeof request;
     request.takes_timeout = true;
-    interrupt_hold(ctl->client);
     *out_response = raftclient_call(ctl->client, &request);
     const int code = ctl_judge(*out_response);
-    interrupt_release();
     ctl->changed = code == CTL_DONE;
     return code;
 }
@@ -56,12 +54,15 @@ static int create_token(struct ctl *ctl, const char *name) {
     const struct raftclient_request request = {
         .method = "POST", .path = "/v1/tokens", .body = body.data, .body_size = body.size};
     const struct raftclient_answer *response;
-    const int code = send_token_change(ctl, request, &response);
+    interrupt_hold(ctl->client); /* The secret is shown only once, so a signal must not come before it. */
+    int code = send_token_change(ctl, request, &response);
     json_writer_discard(&body);
     if (code == CTL_UNKNOWN) {
-        return ctl_error(code, "run the command again; if raftctl token list then shows an unused token, revoke it");
+        ctl_note("run the command again; if raftctl token list then shows an unused token, revoke it");
     }
-    return code == CTL_DONE ? ctl_show(ctl, response, print_secret, "has no token") : code;
+    code = code == CTL_DONE ? ctl_show(ctl, response, print_secret, "has no token") : code;
+    interrupt_release();
+    return code;
 }
 
 /* -- Listing -- */
@@ -118,9 +119,12 @@ static int revoke_token(struct ctl *ctl, const char *id) {
     char path[sizeof "/v1/tokens/" + ID_DIGITS];
     (void)snprintf(path, sizeof path, "/v1/tokens/%s", id);
     const struct raftclient_answer *response;
-    const int code = send_token_change(
-        ctl, (struct raftclient_request){.method = "DELETE", .path = path, .repeatable = true}, &response);
-    return code == CTL_DONE ? ctl_show(ctl, response, print_revoked, "") : code;
+    interrupt_hold(ctl->client);
+    int code = send_token_change(ctl, (struct raftclient_request){.method = "DELETE", .path = path, .repeatable = true},
+                                 &response);
+    code = code == CTL_DONE ? ctl_show(ctl, response, print_revoked, "") : code;
+    interrupt_release();
+    return code;
 }
 
 int token_run(struct ctl *ctl) {

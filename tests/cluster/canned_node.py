@@ -4,6 +4,8 @@ import contextlib
 import http.server
 import threading
 
+SILENCE = None, None  # Stands for a response that does not come before the client hangs up.
+
 
 @contextlib.contextmanager
 def serve(*responses, missing=None, requests=None):
@@ -17,6 +19,9 @@ def serve(*responses, missing=None, requests=None):
             if requests is not None and self.path != missing:
                 requests.append((self.path, sent))
             status, body = (404, b"{}") if self.path == missing else next(remaining)
+            if (status, body) == SILENCE:
+                self.rfile.read()
+                return
             self.send_response(status)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()

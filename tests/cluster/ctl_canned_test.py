@@ -81,6 +81,15 @@ class TokenTest(unittest.TestCase):
             self.assertIn("interrupted", process.communicate(timeout=DEADLINE)[1])
         self.assertEqual(process.returncode, -signal.SIGTERM)
 
+    def test_creation_that_is_interrupted_in_flight_may_have_left_a_token(self):
+        requests = []
+        with canned_node.serve(canned_node.SILENCE, missing="/v1/cluster", requests=requests) as endpoint, \
+                subprocess.Popen([RAFTCTL, *CREATE, "--endpoints", endpoint], stderr=subprocess.PIPE, text=True) as process:
+            wait_for(lambda: requests, "the request has arrived")
+            process.terminate()
+            self.assertIn("an unused token, revoke it", process.communicate(timeout=DEADLINE)[1])
+        self.assertEqual(process.returncode, -signal.SIGTERM)
+
 
 class HistoryTest(unittest.TestCase):
     def test_missing_members_are_marked(self):
