@@ -67,6 +67,7 @@ class RevocationTest(ClusterTest):
         response = self.send("lowered-01234567", "GET", "/v1/snapshot").getresponse()
         self.revoke()
         self.assertRaises((http.client.IncompleteRead, ConnectionError), response.read)
+        self.assertEqual(self.node.ask("GET", "/v1/status").status, 200)
 
     def test_etcd_streams_and_waiting_locks_end(self):
         self.start("--machine", "etcd")

@@ -7,6 +7,7 @@
 #include "server/base/memory.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <time.h>
 
 struct secured {
@@ -304,6 +305,36 @@ static struct caller *connect_as(struct harness *harness, const char *name, cons
     return caller_open_tls(harness, protocols, SIZE_MAX / 2, certificate, key);
 }
 
+static bool has_reached_node(const struct caller *caller) {
+    return caller->harness->node->call_count > 0;
+}
+
+START_TEST(certificate_that_ends_a_watch_is_logged) {
+    int ends[2];
+    ck_assert_int_eq(pipe2(ends, O_NONBLOCK), 0);
+    struct diagnostics diagnostics = {.descriptor = ends[1], .level = DIAGNOSTICS_WARNING};
+    struct secured secured;
+    start_with_tokens(&secured, "certificate read shop\n");
+    secured.harness->api->options.diagnostics = &diagnostics;
+    secured.harness->node->hold = true;
+    issue_to("/CN=shop", "shop", "extendedKeyUsage=clientAuth", "-days 2");
+    struct caller *caller = connect_as(secured.harness, "shop", http2);
+    struct call_reply *reply = caller_request(caller, "GET", "/v1/watch", NULL, NULL, true);
+    caller_until(caller, has_reached_node);
+    static const char lines[] = "certificate read other\n";
+    ck_assert(tokens_load(secured.tokens, lines, strlen(lines), &(struct tokens_message){}));
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->http_status, "401");
+    char log[4096] = "";
+    ck_assert_int_gt(read(ends[0], log, sizeof log - 1), 0);
+    ck_assert_msg(strstr(log, "is not listed in the token file; its names: \"shop\"") != NULL, "%s", log);
+    caller_close(caller);
+    stop_server(&secured);
+    close(ends[0]);
+    close(ends[1]);
+}
+END_TEST
+
 static bool has_ended(const struct caller *caller) {
     return caller->ended;
 }
@@ -424,6 +455,7 @@ START_TEST(optional_tls_serves_plaintext_and_tls) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, certificate_that_ends_a_watch_is_logged);
     tcase_add_test(tcase, connection_closes_when_its_certificate_expires);
     tcase_add_test(tcase, shutdown_waits_for_a_slow_handshake_and_then_sends_goaway);
     tcase_add_loop_test(tcase, offering_only_h2_selects_http_2_at_any_chunk_size, 0, 3);
