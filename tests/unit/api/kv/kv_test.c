@@ -296,6 +296,14 @@ START_TEST(a_get_does_not_encode_the_value) {
 }
 END_TEST
 
+START_TEST(usage_has_the_index_and_names_each_folder) {
+    struct harness *harness = begin(_i);
+    put_key(harness, KV "a/b/c", "", "v");
+    expect(harness, "GET", KV "a/?prefix&usage", "", NULL, 200, "{\"index\":40,\"folders\":[{\"folder\":\"a/b/\",");
+    end(harness);
+}
+END_TEST
+
 START_TEST(a_prefix_is_listed_and_deleted) {
     struct harness *harness = begin(_i);
     static const char *const keys[] = {KV "a", KV "a/", KV "a/b+", KV "a/c", KV "a0"};
@@ -326,6 +334,7 @@ static const struct {
     {"PUT", KV "k?acquire=7", "", "If-None-Match: *"},
     {"PUT", KV "k?prefix", "", "unknown parameter prefix: PUT takes"},
     {"GET", KV "k?ttl=1s", "", "unknown parameter ttl"},
+    {"GET", KV "k?prefix&first=5", "", "first needs the parameter whole"},
     {"PUT", KV "k?ttl=30", "", "such as 500ms"},
     {"PUT", KV "k?ttl=0s", "", "above zero"},
     {"PUT", KV "k?ttl=36501d", "", "100 years"},
@@ -389,6 +398,11 @@ START_TEST(write_with_wait_is_proposed_only_after_its_grant) {
     expect(harness, "DELETE", KV "k?wait=9s", "If-Match: *\r\n", "", 412, "the wait is over");
     ck_assert_uint_eq(harness->node->call_count, 3);
     expect_wait(harness->node, 2, KEY_CONDITION_PRESENT, false);
+
+    problem_set(&harness->node->decision, PROBLEM_NO_LEADER, false, "no leader is known");
+    expect(harness, "DELETE", KV "k?wait=9s", "If-Match: *\r\n", "", 503, "no leader is known");
+    expect_wait(harness->node, 3, KEY_CONDITION_PRESENT, false);
+    ck_assert_uint_eq(harness->api->http_streams, 0);
     end(harness);
 }
 END_TEST
@@ -472,6 +486,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, conditions_decide_puts_and_deletions, 0, 4);
     tcase_add_loop_test(tcase, lists_of_etags_follow_http, 0, 2);
     tcase_add_loop_test(tcase, a_get_does_not_encode_the_value, 0, 2);
+    tcase_add_loop_test(tcase, usage_has_the_index_and_names_each_folder, 0, 2);
     tcase_add_loop_test(tcase, a_prefix_is_listed_and_deleted, 0, 2);
     tcase_add_test(tcase, invalid_requests_do_not_reach_the_node);
     tcase_add_test(tcase, only_listed_pages_may_write);

@@ -1,5 +1,6 @@
 #include "api/routes/handlers.h"
 
+#include "api/http/request.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
@@ -60,6 +61,25 @@ START_TEST(the_role_voter_promotes_a_node_that_has_just_joined_as_a_learner) {
     check_reply(&reply, 200, TWO_MEMBERS);
     ck_assert_int_eq(fake_node_last(harness->node)->change.kind, CHANGE_PROMOTE);
     ck_assert_uint_eq(fake_node_last(harness->node)->change.members.list[0].id, 4);
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(promotion_gets_one_millisecond_if_the_addition_has_used_up_the_timeout) {
+    struct harness *harness = harness_begin();
+    harness->node->joins_as_learner = true;
+    harness->node->hold = true;
+    const int client = client_open(harness);
+    client_send_text(harness, client,
+                     "POST /v1/members?timeout=1s HTTP/1.1\r\nHost: localhost\r\nContent-Length: 42\r\n\r\n"
+                     "{\"id\":4,\"url\":\"http://d:1\",\"role\":\"voter\"}");
+    harness_until_calls(harness, 1);
+    struct request *request = fake_node_last(harness->node)->context;
+    request->begun_us = propose_latency_now_us() - 1000000;
+    fake_node_answer_last(harness->node);
+    ck_assert_int_eq(fake_node_last(harness->node)->change.kind, CHANGE_PROMOTE);
+    ck_assert_uint_eq(fake_node_last(harness->node)->timeout_ms, 1);
+    harness_hang_up(harness, client);
     harness_end(harness);
 }
 END_TEST
@@ -180,6 +200,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_new_member_is_passed_on_and_the_configuration_answered);
     tcase_add_test(tcase, a_role_may_be_named);
     tcase_add_test(tcase, the_role_voter_promotes_a_node_that_has_just_joined_as_a_learner);
+    tcase_add_test(tcase, promotion_gets_one_millisecond_if_the_addition_has_used_up_the_timeout);
     tcase_add_test(tcase, whole_configurations_are_passed_on);
     tcase_add_test(tcase, a_change_that_changes_nothing_says_so);
     tcase_add_test(tcase, members_are_promoted_and_removed_by_their_id);

@@ -222,6 +222,9 @@ START_TEST(problems_of_the_node_are_lines_too) {
         ck_assert(strstr(line, "\"code\":\"timeout\"") != NULL && strstr(line, "\"outcome\":\"unknown\"") != NULL);
     }
     reply_free(&reply);
+    reply = get(harness, "/v1/status"); /* It lists the failure by its cause, not by the status 422. */
+    ck_assert_msg(strstr(reply.body, "\"failures\":[{\"status\":504,\"code\":\"timeout\"") != NULL, "%s", reply.body);
+    reply_free(&reply);
     harness_end(harness);
 }
 END_TEST

@@ -603,6 +603,7 @@ START_TEST(who_is_not_found_or_not_reached_may_run) {
         strcpy(checkup->nodes[2].why, reasons[i]);
         checkup->nodes[2].failure = PEERS_NO_ROUTE;
         says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "firewall and route");
+        says(finding_of("member_silent")->summary, "node 3 is unreachable: ");
     }
     nobody_leads(2);
     strcpy(checkup->nodes[1].why, "timed out");

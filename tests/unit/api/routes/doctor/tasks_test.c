@@ -79,6 +79,7 @@ START_TEST(new_node_gets_the_options_of_this_one) {
     expect("id=4&url=http://127.0.0.1:8004&role=learner", 200,
            "raftd --id 4 --listen 127.0.0.1:8004 --advertise http://127.0.0.1:8004 --data-dir raftd-data-4 "
            "--join http://node2:8001");
+    expect("id=4&url=https://a:1", 200, " --insecure"); /* TLS does not replace a token file. */
     harness->api->options.machine_path = "exec:node /srv/shop.js";
     expect("for=replace&id=3", 200, "--join http://node2:8001 --machine 'exec:node /srv/shop.js' --insecure --replace\"");
     expect("id=3&url=http://a:1", 200, "node 3 is a member already");
@@ -90,6 +91,7 @@ END_TEST
 START_TEST(etcdctl_gets_a_name_as_one_word) {
     harness->api->options.has_etcd_options = true;
     expect("name=it%27s&url=http://a:2380&role=learner", 200, "add 'it'\\\\''s' --peer-urls http://a:2380 --learner\"");
+    expect("name=a&url=http://a:2380", 200, "etcdctl --endpoints http://client1.test:8001 member add a ");
 }
 END_TEST
 
