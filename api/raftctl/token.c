@@ -61,6 +61,7 @@ static int create_token(struct ctl *ctl, const char *name) {
         ctl_note("run the command again; if raftctl token list then shows an unused token, revoke it");
     }
     code = code == CTL_DONE ? ctl_show(ctl, response, print_secret, "has no token") : code;
+    (void)fflush(stdout); /* main reports a failure. */
     interrupt_release();
     return code;
 }

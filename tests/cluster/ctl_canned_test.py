@@ -15,6 +15,7 @@ STATUS = 200, {"machine": "hashmap"}
 FORBIDDEN = 403, {"code": "forbidden", "detail": "no access", "outcome": "rejected"}
 TOO_EARLY = 422, {"code": "invalid_command", "detail": "nothing was changed", "outcome": "rejected"}
 TIMEOUT = 504, {"code": "timeout", "detail": "too late", "outcome": "unknown"}
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("RAFTCTL_")}
 CREATE = "token", "create", "ci", "--role", "read"
 REVERT = "revert", "a", "--before", "5"
 
@@ -37,7 +38,7 @@ def run_with_full_output(arguments, *responses, launcher=()):
     """Returns the exit code and the standard error."""
     with serve(*responses) as endpoint, open("/dev/full", "wb") as full:
         ran = subprocess.run([*launcher, RAFTCTL, *arguments, "--timeout", "10s", "--endpoints", endpoint], stdin=subprocess.DEVNULL,
-                             stdout=full, stderr=subprocess.PIPE, text=True, timeout=DEADLINE, check=False)
+                             stdout=full, stderr=subprocess.PIPE, text=True, timeout=DEADLINE, check=False, env=ENVIRONMENT)
     return ran.returncode, ran.stderr
 
 
@@ -75,7 +76,7 @@ class TokenTest(unittest.TestCase):
         requests = []
         no_leader = 503, {"code": "no_leader", "detail": "no leader is known", "outcome": "rejected"}
         with serve(*[no_leader] * 1000, requests=requests) as endpoint, \
-                subprocess.Popen([RAFTCTL, *CREATE, "--endpoints", endpoint], stderr=subprocess.PIPE, text=True) as process:
+                subprocess.Popen([RAFTCTL, *CREATE, "--endpoints", endpoint], stderr=subprocess.PIPE, text=True, env=ENVIRONMENT) as process:
             wait_for(lambda: requests, "the request has arrived")
             process.terminate()
             self.assertIn("interrupted", process.communicate(timeout=DEADLINE)[1])
@@ -84,7 +85,7 @@ class TokenTest(unittest.TestCase):
     def test_creation_that_is_interrupted_in_flight_may_have_left_a_token(self):
         requests = []
         with canned_node.serve(canned_node.SILENCE, missing="/v1/cluster", requests=requests) as endpoint, \
-                subprocess.Popen([RAFTCTL, *CREATE, "--endpoints", endpoint], stderr=subprocess.PIPE, text=True) as process:
+                subprocess.Popen([RAFTCTL, *CREATE, "--endpoints", endpoint], stderr=subprocess.PIPE, text=True, env=ENVIRONMENT) as process:
             wait_for(lambda: requests, "the request has arrived")
             process.terminate()
             self.assertIn("an unused token, revoke it", process.communicate(timeout=DEADLINE)[1])
