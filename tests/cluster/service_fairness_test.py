@@ -51,7 +51,10 @@ class FairnessTest(ClusterTest):
     def hold(self, node: Node, path: str = "propose") -> None:
         """Keeps the node in a handler until `release`."""
         self.held = Request(node, "POST", f"/v1/{path}?timeout=30s", json.dumps({"op": "hold", "gate": str(self.gate)}))
-        wait_for(self.gate.exists, "the handler runs")
+        try:
+            wait_for(self.gate.exists, "the handler runs")
+        except AssertionError:
+            self.fail(f"the handler has not run, and the response is {self.held.receive().body!r}")
 
     def release(self) -> None:
         self.gate.unlink()
