@@ -27,6 +27,10 @@ class ReleasedTest(FleetTest):
     def prepare_programs(self) -> None:
         """Keeps today's raftd."""
 
+    def create_with_released_command(self) -> None:
+        """Today's raftd needs `init`, which only today's raftd-node runs."""
+        self.machines["node1"].run(f"raftd init --data-dir /var/lib/raftd && {RELEASED_NODE} create")
+
     def install_with(self, command: str) -> None:
         for host, machine in self.machines.items():
             self.assertNotIn("restart", machine.run(f"{command} install -", data=self.desk.read(f"{host}.bundle")))
@@ -37,7 +41,7 @@ class PreviousCommandsTest(ReleasedTest):
     release = manual.PREVIOUS_RELEASE
 
     def test_the_commands_of_both_releases_take_turns_without_a_restart(self) -> None:
-        self.machines["node1"].run(f"{RELEASED_NODE} create")
+        self.create_with_released_command()
         self.writer = Writer(self.desk)
         pids = self.list_pids()
         self.install_with("raftd-node")
@@ -111,7 +115,7 @@ class FirstRecordsTest(ReleasedTest):
         self.machines["node1"].run("raftd-node create")
 
     def test_create_asks_on_a_member_that_a_newer_command_has_seen(self) -> None:
-        self.machines["node1"].run(f"{RELEASED_NODE} create")
+        self.create_with_released_command()
         self.install(*HOSTS)
         for machine in self.machines.values():
             machine.unmount_volume()
