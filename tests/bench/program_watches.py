@@ -31,7 +31,7 @@ class RoomWatches:
         self.partial_lines = dict.fromkeys(rooms, b"")
         for room in rooms:
             connection = socket.create_connection((node.host, node.port))
-            parameters = urllib.parse.urlencode({"q": json.dumps({"op": "values", "prefix": room + "/"}), "timeout": "60s"})
+            parameters = urllib.parse.urlencode({"q": json.dumps({"op": "values", "prefix": room + "/"})})
             connection.sendall(f"GET /v1/query/watch?{parameters} HTTP/1.0\r\nHost: localhost\r\n\r\n".encode())
             self.selector.register(connection, selectors.EVENT_READ, room)
         self.read_until(lambda: all(self.results.values()))
