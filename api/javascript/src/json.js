@@ -42,7 +42,8 @@ export function decode(text, parseInteger = BigInt) {
  */
 function isPlainJson(value, level) {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
-  if (typeof value !== "object" || value === null) return typeof value === "string" || typeof value === "boolean" || value === null;
+  if (typeof value !== "object") return typeof value === "string" || typeof value === "boolean";
+  if (value === null) return true;
   return level < PLAIN_LEVELS_MAX && (Array.isArray(value) ? isPlainArray(value, level) : isPlainObject(value, level));
 }
 

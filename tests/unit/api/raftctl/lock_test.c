@@ -7,8 +7,8 @@
 START_TEST(zero_timeout_makes_one_attempt_with_the_shortest_wait) {
     struct options options;
     char message[256] = "";
-    const char *const arguments[] = {"lock", "job", "--timeout", "0s", "--", "true", nullptr}, *const environment[] = {
-                                                                                                   nullptr};
+    const char *const arguments[] = {"lock", "job", "--timeout", "0s", "--", "true", nullptr};
+    const char *const environment[] = {nullptr};
     ck_assert_int_eq(options_read(arguments, environment, &options, message, sizeof message), OPTIONS_RUN);
     begin_alone((struct raftclient_options){.connect_ms = 5000});
     fake_problem(&fakes[0], 412, "condition_failed", "rejected", LEADS);
